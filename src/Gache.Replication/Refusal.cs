@@ -1,3 +1,5 @@
+using Gache.Store.Effects;
+
 namespace Gache.Replication;
 
 /// <summary>Why a request was not carried out, or is not known to be. One table in the server maps each reason to a status, a code and an outcome.</summary>
@@ -91,4 +93,13 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
         RefusalCode.MemoryFull,
         "the write would take the search indexes beyond their memory limit. Other keys, searches and deletes still work. "
         + "Delete keys, drop an index, or add memory");
+
+    /// <summary>Returns the refusal at a limit of <c>--overflow</c> or of the indexes; null for any other end.</summary>
+    public static Refusal? OfLimit(CommandEnd end) => end switch
+    {
+        CommandEnd.NoBacklogMemory => BacklogMemoryFull,
+        CommandEnd.NoBacklogDisk => BacklogDiskFull,
+        CommandEnd.NoIndexSpace => IndexesFull,
+        _ => null,
+    };
 }

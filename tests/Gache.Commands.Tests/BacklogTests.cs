@@ -1,4 +1,6 @@
+using Gache.Store.Admission;
 using Gache.Store.Backlogs;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
 using Xunit;
@@ -14,23 +16,45 @@ public sealed class BacklogTests : IDisposable
 
     private readonly TestKeys keys = new();
 
-    public BacklogTests() => keys.Play(
-        "RPUSH {q}:wait a b c => :3 | RPUSH {q}:active d => :1 | RPUSH {q}other e => :1 | XADD {q}:events 1 e added => 1-0");
+    public BacklogTests()
+    {
+        keys.Play("RPUSH {q}:wait a b c => :3 | RPUSH {q}:active d => :1 | RPUSH {q}other e => :1 | XADD {q}:events 1 e added => 1-0");
+        keys.Play("HSET {q}:meta paused 1 name mail => :2 | HSET {q}:state name enqueued => :1");
+        for (int i = 1; i <= 200; i++)
+        {
+            foreach (string line in new[] { $"RPUSH {{q}}:long {i}", $"XADD {{q}}:stream {i} e added", $"ZADD {{q}}:retry {i} {i}" })
+                keys.Ask(line);
+
+            keys.Ask($"ZADD {{q}}:schedule {i} {i}");
+        }
+    }
 
     public void Dispose() => keys.Dispose();
 
     [Theory]
     [InlineData("LPUSH {q}:wait LARGE", 85)]
     [InlineData("SET {q}:job LARGE", 85)]
-    [InlineData("LPUSH {q}:wait small", 86)]
-    [InlineData("HSET {q}:1 data LARGE | LPUSH {q}:wait 1 | XADD {q}:events MAXLEN 1 * e added", 86)] // a producer of BullMQ
+    [InlineData("LPUSH {q}:long small", 85)]
+    [InlineData("LPUSH {q}:long small | EXPIRE {q}:long 60", 85)]
+    [InlineData("ZADD {q}:schedule 1 small", 85)]
+    [InlineData("XADD {q}:stream * e small", 85)]
+    [InlineData("HSET {q}:1 data LARGE | LPUSH {q}:long 1 | XADD {q}:stream MAXLEN 200 * e added", 85)] // a producer of BullMQ
+    [InlineData("HSET {q}:1 data LARGE | LPUSH {q}:wait 1 | XADD {q}:events MAXLEN 1 * e added", 87)]
     [InlineData("SET {q}:job LARGE EX 60", 87)]
-    [InlineData("HSET {q}:1 data LARGE | HEXPIRE {q}:1 60 FIELDS 1 data | LPUSH {q}:wait 1", 85)]
-    [InlineData("XADD {q}:events * e LARGE | XDEL {q}:events 1-0", 86)]
-    [InlineData("ZADD {q}:started 1 a | HSET {q}:worker job a | EXPIRE {q}:worker 60", 88)] // a worker of RQ begins a job
+    [InlineData("HSET {q}:1 data LARGE | HEXPIRE {q}:1 60 FIELDS 1 data | LPUSH {q}:wait 1", 87)]
+    [InlineData("XADD {q}:events * e LARGE | XDEL {q}:events 1-0", 87)]
     [InlineData("SET {q}:result MEDIUM EX 900", 90)]
-    [InlineData("HSET {q}:meta version 5", 92)] // a worker of BullMQ starts
+    [InlineData("HSET {q}:1 progress MEDIUM | XADD {q}:stream * e progress", 90)]
+    [InlineData("ZADD {q}:started 1 a | HSET {q}:worker job a | EXPIRE {q}:worker 60", 94)] // a worker of RQ begins a job
+    [InlineData("LPUSH {q}:wait small", 94)]
+    [InlineData("HSET {q}:meta version 5", 94)] // a worker of BullMQ starts
     [InlineData("SET {q}:lock token PX 30000", 94)]
+    [InlineData("HDEL {q}:meta paused | ZADD {q}:marker 0 0 | XADD {q}:stream * e resumed", 95)]
+    [InlineData("LREM {q}:active 1 d | HSET {q}:1 stacktrace LARGE | LPUSH {q}:long d", 95)] // BullMQ retries a job
+    [InlineData("DEL {q}:state | HSET {q}:state name processing server MEDIUM", 95)] // Hangfire begins a job
+    [InlineData("ZADD {q}:unacked_index 1 tag | HSET {q}:unacked tag LARGE", 95)] // Celery keeps a popped job
+    [InlineData("ZADD {q}:retry 1 MEDIUM", 95)] // Sidekiq keeps a failed job
+    [InlineData("LPUSH {q}:queue:retry LARGE", 85)]
     public void A_command_is_refused_from_the_share_that_its_effects_deserve(string commands, int percent)
     {
         Assert.Equal(CommandEnd.NoBacklogMemory, Run(commands, percent));
@@ -47,9 +71,10 @@ public sealed class BacklogTests : IDisposable
         Assert.Equal(CommandEnd.Done, Run(commands, percent: 99));
 
     [Theory]
-    [InlineData("LPUSH {q}:wait small", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
-    [InlineData("LPUSH {q}:wait small | EXPIRE {q}:wait 60", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
-    [InlineData("SET {q}:job MEDIUM", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
+    [InlineData("LPUSH {q}:long small", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
+    [InlineData("LPUSH {q}:long small | EXPIRE {q}:long 60", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
+    [InlineData("SET {q}:job LARGE EX 60", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
+    [InlineData("RPOP {q}:wait | LPUSH {q}:long LARGE", CommandEnd.Done, CommandEnd.Done)]
     [InlineData("SET session cart", CommandEnd.Done, CommandEnd.NoSpace)]
     [InlineData("HSET {q}:meta version 5", CommandEnd.Done, CommandEnd.Done)]
     [InlineData("RPOPLPUSH {q}:wait {q}:active | SET {q}:lock token PX 30000", CommandEnd.Done, CommandEnd.Done)]
@@ -57,9 +82,37 @@ public sealed class BacklogTests : IDisposable
         string commands, CommandEnd onShortDisk, CommandEnd onFullDisk)
     {
         Assert.Equal(onShortDisk, Run(commands, percent: 10, isDiskShort: true));
-        keys.HasSpace = false;
+        keys.IsDiskLow = true;
         string grown = commands.Replace("cart", "larger-cart", StringComparison.Ordinal).Replace("5", "5.1", StringComparison.Ordinal);
         Assert.Equal(onFullDisk, Run(grown, percent: 10, isDiskShort: true));
+    }
+
+    [Theory]
+    [InlineData("RPOP {q}:wait | LPUSH {q}:long LARGE", CommandEnd.NoBacklogDisk)]
+    [InlineData("RPOP {q}:wait | HSET {q}:1 result MEDIUM", CommandEnd.Done)]
+    [InlineData("RPOPLPUSH {q}:wait {q}:long", CommandEnd.Done)]
+    public void Workers_add_no_further_jobs_to_a_backlog_that_has_grown_on_a_short_disk(string commands, CommandEnd end) =>
+        Assert.Equal(end, Run(commands, percent: 10, isDiskShort: true, isOvergrown: true));
+
+    [Fact]
+    public void A_plain_write_gets_the_same_answer_as_in_a_transaction()
+    {
+        (bool HasSpace, bool IsDiskLow, int Percent)[] states =
+            [(false, false, 100), (true, true, 10), (true, false, 86), (true, false, 91)];
+        int[] lengths = [10, 1_000, 1_001, 20_000];
+        foreach (var (state, key, old, length) in
+            from state in states from key in (string[])["session", "{q}:job"] from old in lengths from length in lengths
+            select (state, key, old, length))
+        {
+            (keys.HasSpace, keys.IsDiskLow, keys.Backlog) = (true, false, null);
+            keys.Ask("SET", key, new string('o', old));
+            (keys.HasSpace, keys.IsDiskLow) = (state.HasSpace, state.IsDiskLow);
+            keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * state.Percent, LimitBytes);
+            CommandEnd plain = keys.Decide(Command.EncodeSet(System.Text.Encoding.ASCII.GetBytes(key), new byte[length]));
+            CommandEnd rehearsed = keys.Run(RandomLines.ArgsOf(["SET", key, new string('n', length)])).End;
+            if (key == "session" || Math.Max(old, length) < 20_000 || old == 10) // this store lets no value leave memory
+                Assert.Equal((state, key, old, length, rehearsed), (state, key, old, length, plain));
+        }
     }
 
     [Fact]
@@ -98,9 +151,9 @@ public sealed class BacklogTests : IDisposable
     public void Lists_overlap_if_a_key_can_be_in_both(string evict, string overflow, bool overlap) =>
         Assert.Equal(overlap, CacheKeys.ParseTyped(evict, out _)!.Overlaps(CacheKeys.ParseOverflow(overflow, out _)!));
 
-    private CommandEnd Run(string commands, int percent, bool isDiskShort = false)
+    private CommandEnd Run(string commands, int percent, bool isDiskShort = false, bool isOvergrown = false)
     {
-        keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * percent, LimitBytes, isDiskShort, HasDiskReserve: !keys.HasSpace);
+        keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * percent, LimitBytes, isDiskShort, isOvergrown, HasDiskReserve: true);
         string[] lines = commands
             .Replace("LARGE", new string('j', 20_000), StringComparison.Ordinal)
             .Replace("MEDIUM", new string('j', 1_000), StringComparison.Ordinal)

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store;
-using Gache.Store.Backlogs;
+using Gache.Store.Admission;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -126,7 +126,7 @@ public sealed class ColdValueTests : IDisposable
     {
         Fill();
         keys.Ask($"LPUSH {target} {Job(9)} {Job(10)}");
-        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, UsedBytes: 100, LimitBytes: 100, IsDiskShort: false, HasDiskReserve: false);
+        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, UsedBytes: 100, LimitBytes: 100);
         keys.HasSpace = false;
         Assert.Equal(inFullStore, keys.Run(RandomLines.ArgsOf(["RPOPLPUSH", "{q}list", target])).End);
     }
@@ -146,7 +146,7 @@ public sealed class ColdValueTests : IDisposable
     {
         Fill();
         keys.Ask($"HSET {{q}}hash name mail opts {new string('o', 100)}");
-        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, UsedBytes: 100, LimitBytes: 100, IsDiskShort: false, HasDiskReserve: false);
+        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, UsedBytes: 100, LimitBytes: 100);
         (keys.HasSpace, keys.HasReserve) = (commands.StartsWith("APPEND", StringComparison.Ordinal), false);
         string[] lines = commands.Replace("RESULT", new string('r', 1_900), StringComparison.Ordinal).Split(" | ");
         Assert.Equal(inFullStore, keys.Run([.. lines.Select(static line => RandomLines.ArgsOf(line.Split(' ')))]).End);
@@ -158,8 +158,8 @@ public sealed class ColdValueTests : IDisposable
     public void A_plain_write_that_shrinks_a_large_job_needs_memory_but_no_disk_space(int usedPercent, CommandEnd end)
     {
         Fill();
-        var limits = new BacklogLimits(keys.Store.Cold.Keys!, usedPercent << 20, 100 << 20, IsDiskShort: true, HasDiskReserve: false);
-        Assert.Equal(end, limits.Check(limits.ChangeOf(Command.EncodeSet("{q}text"u8, new byte[1_900]), keys.Store)!.Value));
+        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, usedPercent << 20, 100 << 20, IsDiskShort: true);
+        Assert.Equal(end, keys.Decide(Command.EncodeSet("{q}text"u8, new byte[1_900])));
     }
 
     [Fact]

@@ -1,7 +1,7 @@
 using System.Text;
 using Gache.Commands.Scripts;
 using Gache.Store;
-using Gache.Store.Backlogs;
+using Gache.Store.Admission;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Time;
@@ -44,6 +44,12 @@ internal sealed class TestKeys : IDisposable
     /// <summary>The limits of the keys that may pile up.</summary>
     public BacklogLimits? Backlog { get; set; }
 
+    /// <summary>True if a disk is nearly full.</summary>
+    public bool IsDiskLow { get; set; }
+
+    /// <summary>The limits that follow from these properties.</summary>
+    public WriteLimits WriteLimits => new(HasSpace ? long.MaxValue : 0, HasReserve ? 0 : 1, IsDiskLow, Backlog);
+
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; init; }
 
@@ -81,8 +87,7 @@ internal sealed class TestKeys : IDisposable
     /// <summary>Runs commands as one call.</summary>
     public (CommandEnd End, string Reply) Run(params RespArgs[] commands)
     {
-        var keys = new Rehearsal(Store, MaxEntryBytes) { IsLong = IsLong, HasSpace = HasSpace, UsedReserve = HasReserve ? 0 : 1 };
-        (keys.Limits, keys.Backlog) = (Limits, Backlog);
+        var keys = new Rehearsal(Store, MaxEntryBytes) { IsLong = IsLong, Limits = Limits, WriteLimits = WriteLimits };
         var reply = ReplyBuffer.Unbudgeted(keys, MaxReplyBytes);
         var call = new CommandCall([.. commands.Select(InvocationOf)])
         {
@@ -99,6 +104,9 @@ internal sealed class TestKeys : IDisposable
         LoggedBytes = effects.Sum(static entry => entry.Length);
         return (end, Encoding.Latin1.GetString(reply.Written.Span));
     }
+
+    /// <summary>Returns the decision about a plain write.</summary>
+    public CommandEnd Decide(byte[] command) => WriteLimits.Decide(PlainCost.Of(command, Store, WriteLimits, batchWrites: 1), null);
 
     /// <summary>Applies a log entry.</summary>
     public ApplyResult Apply(byte[] entry) => Store.Apply(Store.AppliedIndex + 1, entry);

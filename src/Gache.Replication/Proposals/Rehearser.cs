@@ -144,7 +144,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         Refusal? noSpace = Begin(isLong: false);
         FollowLog();
-        if (behindIndexes.Count > 0 && rehearsal.Indexed is not { BatchBytes: 0 }) ReleaseIndexed();
+        if (behindIndexes.Count > 0 && rehearsal.WriteLimits.Indexed is not { BatchBytes: 0 }) ReleaseIndexed();
         for (int taken = 0; !rehearsal.IsFull && waiting.TryPeek(out RequestOperation? next); taken++)
         {
             if (taken % KeyValueStore.MaxExpected == 0) ExpectWaiting();
@@ -184,7 +184,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         Begin(isLong: false);
         FollowLog();
-        (rehearsal.Limits, rehearsal.Indexed) = (null, null);
+        (rehearsal.Limits, rehearsal.WriteLimits) = (null, rehearsal.WriteLimits with { Indexed = null });
         change(rehearsal);
         return Propose(rehearsal.End()).Commands > 0;
     }
@@ -202,7 +202,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         }
 
         space.Look();
-        (rehearsal.MaxGroupBytes, rehearsal.MaxGrowthBytes) = (space.MaxGroupBytes, space.WritableBytes);
+        rehearsal.MaxGroupBytes = space.MaxGroupBytes;
         next.DeadlineTick = state.NowTick + state.LongRequestTicks;
         Refusal? noSpace = Begin(isLong: true);
         var run = lent = new LongRun(next, core.LastIndex, core.Term, state.NowTick);
@@ -300,11 +300,9 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <summary>Begins a rehearsal. Returns the refusal for commands that need memory or disk space; null while there is enough.</summary>
     private Refusal? Begin(bool isLong)
     {
-        Refusal? noSpace = space.RefusalOf(AnyEffects);
-        (rehearsal.HasSpace, rehearsal.HasDiskSpace, rehearsal.IsLong) = (noSpace is null, !space.IsLow, isLong);
-        (rehearsal.UsedReserve, acrossSlots) = (space.UsedReserve, rehearsal.CommandsAcrossSlots);
-        rehearsal.Backlog = space.Backlog.Limits;
-        rehearsal.Indexed = space.Indexes.AdmitRehearsal();
+        (rehearsal.IsLong, acrossSlots) = (isLong, rehearsal.CommandsAcrossSlots);
+        rehearsal.WriteLimits = space.LimitsWith(space.Indexes.AdmitRehearsal());
+        Refusal? noSpace = space.DescribeShortage();
         rehearsal.Begin(state.Now);
         return noSpace;
     }

@@ -5,7 +5,7 @@ using Gache.Replication.Requests;
 using Gache.Replication.Space;
 using Gache.Replication.Waiting;
 using Gache.Store;
-using Gache.Store.Backlogs;
+using Gache.Store.Admission;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Transactions;
@@ -36,18 +36,16 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     public (int Commands, long Bytes) ProposeWrites()
     {
         ulong time = state.Clock.Now();
-        bool isShort = space.IsShort;
-        BacklogLimits? backlog = space.Backlog.Limits;
+        WriteLimits limits = space.LimitsWith(space.Indexes.Admit());
         long bytes = 0;
         int count = 0;
         List<WriteOperation>? inDoubt = null;
-        IndexedWrites? indexed = space.Indexes.Admit();
         long indexedBytes = 0;
         for (int taken = 0; taken < options.MaxBatchEntries && bytes < options.MaxBatchBytes && core.TakesProposals;)
         {
             if (!writes.TryTakePassing(out WriteOperation? write)) break;
-            long? growth = indexed is { } limits ? space.Indexes.GrowthOf(write.Command, limits) : null;
-            if (growth is not null && indexedBytes >= indexed?.BatchBytes)
+            (CommandEnd end, long growth) = write.NeedsSpace && limits.AreInForce ? Admit(write, limits, indexedBytes) : default;
+            if (end == CommandEnd.EntryFull)
             {
                 writes.Hold(write); // the writes of other clients must not wait for an index (P18)
                 continue;
@@ -60,8 +58,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
                 continue;
             }
 
-            Refusal? ofIndexes = growth > indexed?.MaxGrowthBytes ? Refusal.IndexesFull : null;
-            if ((RefusalOf(write, time, isShort, backlog) ?? ofIndexes) is { } refusal)
+            if (RefusalOf(write, time, end) is { } refusal)
             {
                 answers.Refuse(write, refusal);
                 continue;
@@ -75,7 +72,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
             bytes += write.QueuedBytes;
             writes.Proposed.Add(write);
             count++;
-            indexedBytes += growth ?? 0;
+            indexedBytes += growth;
         }
 
         space.Indexes.Proposed(indexedBytes);
@@ -168,17 +165,21 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         pacer.Rest(); // a follower's log does not wait for clients, and after the end no tick would free a caller
     }
 
-    private Refusal? RefusalOf(WriteOperation write, ulong time, bool isShort, in BacklogLimits? backlog)
+    /// <summary>Returns the decision about a write, and the bytes by which it grows indexed keys.</summary>
+    private (CommandEnd End, long IndexedBytes) Admit(WriteOperation write, in WriteLimits limits, long indexedInBatchBytes)
+    {
+        WriteCost cost = PlainCost.Of(write.Command, store, limits, options.MaxBatchEntries);
+        return (limits.Decide(cost, indexedInBatchBytes), Math.Max(0, cost.IndexedBytes ?? 0));
+    }
+
+    private Refusal? RefusalOf(WriteOperation write, ulong time, CommandEnd admission)
     {
         if (write.Abandoned.IsCancellationRequested) return Refusals.DeadlineInQueue;
         bool isOtherTerm = write.Ticket.Term != 0 && write.Ticket.Term != core.Term;
         if (isOtherTerm && !Planted.Is(PlantedFault.WriteProposedInLaterTerm)) return Refusals.OtherTerm;
         if (state.Closed.Contains(write.Ticket.Id, write.Ticket.Term)) return Refusals.Closed;
         if (write.Waiting is { IsLost: true } or WaitingWrite { Permit.Ended.IsCancellationRequested: true }) return Refusals.ClientGone;
-        Refusal? noSpace = !write.NeedsSpace ? null
-            : backlog is { } limits ? space.Backlog.RefusalOf(write.Command, limits)
-            : isShort ? space.RefusalOf(write.Command) : null;
-        if (noSpace is not null) return noSpace;
+        if (admission != CommandEnd.Done) return space.DescribeShortage() ?? Refusal.OfLimit(admission);
         if (write.IsKeyed && levels.Proposed < FeatureLevels.Fourth) write.DropNumber();
         if (write.IsKeyed && !space.AdmitsAnswer(write.Command, writes.Proposed.Keyed)) return Refusals.IdempotencyFull;
         return levels.RefusalOf(write.Command, time);

@@ -1,7 +1,7 @@
 using Gache.Primitives;
 using Gache.Store;
+using Gache.Store.Admission;
 using Gache.Store.Backlogs;
-using Gache.Store.Effects;
 using Gache.Store.Eviction;
 
 namespace Gache.Replication.Space;
@@ -10,18 +10,28 @@ namespace Gache.Replication.Space;
 internal sealed class BacklogSpace(StepState state, SpaceWatch space)
 {
     private const long LeastDiskReserveBytes = 1 << 20;
+    private const long LeastWorkerBytes = 8 << 20; // beside a tenth of the backlog, which workers may add on a short disk
     private const long EstimateEveryTicks = 1_000;
 
     private readonly KeyValueStore store = state.Store;
     private (long Tick, string Text)? prefixes;
+    private long? bytesWhenDiskGotShort;
 
     /// <summary>The keys that may pile up. The list in the log goes first: it stays in force while their values need it.</summary>
     public CacheKeys? Keys => store.Cold.Keys ?? state.Settings.Values.Overflow;
 
     /// <summary>The limits of the next batch; null without <c>--overflow</c>.</summary>
-    public BacklogLimits? Limits => Keys is { } keys
-        ? new BacklogLimits(keys, UsedBytes, space.MemoryBoundBytes, space.IsBacklogDiskShort, HasDiskReserve)
-        : null;
+    public BacklogLimits? Limits
+    {
+        get
+        {
+            bytesWhenDiskGotShort = space.IsBacklogDiskShort ? bytesWhenDiskGotShort ?? store.SnapshotBytes : null;
+            bool isOvergrown = store.SnapshotBytes > (bytesWhenDiskGotShort / 10 * 11) + LeastWorkerBytes;
+            return Keys is { } keys
+                ? new BacklogLimits(keys, UsedBytes, space.MemoryBoundBytes, space.IsBacklogDiskShort, isOvergrown, HasDiskReserve)
+                : null;
+        }
+    }
 
     /// <summary>The alarm while producers are refused; null otherwise.</summary>
     public Alarm? Alarm
@@ -29,10 +39,10 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
         get
         {
             if (Limits is not { } limits) return null;
-            bool isMemoryShort = limits.UsedBytes > limits.LimitBytes / 100 * (BacklogChange.ProducerPercent - 1);
+            bool isMemoryShort = limits.UsedBytes > limits.LimitBytes / 100 * (WriteLimits.ProducerPercent - 1);
             if (!isMemoryShort && !limits.IsDiskShort) return null;
             string cause = isMemoryShort
-                ? $"the store uses about {BacklogChange.ProducerPercent} % of its limit of {ByteSize.Describe(limits.LimitBytes)}, or more"
+                ? $"the store uses about {WriteLimits.ProducerPercent} % of its limit of {ByteSize.Describe(limits.LimitBytes)}, or more"
                 : "a voter needs its free disk space for the next snapshot and for the log of a drain";
             return new Alarm(
                 AlarmCode.BacklogFull,
@@ -46,21 +56,6 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
 
     /// <summary>True if all live members still have the part of the log's reserve that a group may take.</summary>
     private bool HasDiskReserve => space.IsLow && !space.IsFull && space.MaxGroupBytes >= LeastDiskReserveBytes;
-
-    /// <summary>Returns why a plain write is refused, or null. This takes the place of <see cref="SpaceWatch.RefusalOf"/>.</summary>
-    /// <param name="command">A command that needs space.</param>
-    /// <param name="limits">The limits of its batch.</param>
-    public Refusal? RefusalOf(byte[] command, BacklogLimits limits)
-    {
-        if (limits.ChangeOf(command, store) is not { } change) return space.IsShort ? space.RefusalOf(command) : null;
-        bool usesDiskReserve = limits.HasDiskReserve && change.IsOfWorker;
-        return (space.IsShort && !usesDiskReserve ? space.RefusalOf(command) : null) ?? limits.Check(change) switch
-        {
-            CommandEnd.NoBacklogMemory => Refusal.BacklogMemoryFull,
-            CommandEnd.NoBacklogDisk => Refusal.BacklogDiskFull,
-            _ => null,
-        };
-    }
 
     /// <summary>Returns a sentence with the largest key prefixes, or an empty one. Call this only if the step has the store.</summary>
     public string DescribePrefixes()

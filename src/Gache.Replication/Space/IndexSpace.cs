@@ -1,8 +1,7 @@
 using Gache.Primitives;
 using Gache.Store;
+using Gache.Store.Admission;
 using Gache.Store.Changes;
-using Gache.Store.Commands;
-using Gache.Store.Effects;
 
 namespace Gache.Replication.Space;
 
@@ -93,17 +92,5 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
     public void Proposed(long growthBytes)
     {
         if (growthBytes > 0) pending = (pending.Bytes + growthBytes, state.Core.Term, state.Core.LastIndex);
-    }
-
-    /// <summary>Returns the most bytes by which a plain write grows an indexed key; null if it stores no indexed document.</summary>
-    /// <remarks>Finding the old document takes time. So its size is subtracted only near the limit.</remarks>
-    public long? GrowthOf(byte[] command, IndexedWrites limits)
-    {
-        if ((CommandKind)command[0] != CommandKind.SetDocument || !Command.TryParse(command, out CommandView view)) return null;
-        if (!indexes!.Cover(view.Key, ValueKind.Json)) return null;
-        bool isFarFromLimit = command.Length <= Math.Min(limits.BatchBytes, limits.MaxGrowthBytes) / state.Options.MaxBatchEntries;
-        if (isFarFromLimit || limits.BatchBytes == 0) return command.Length;
-        int oldBytes = store.TryGet(view.Key, out ValueRef old) && !old.Document.IsEmpty ? old.Document.Length : -view.Key.Length;
-        return Math.Max(0, view.Value.Length - oldBytes);
     }
 }

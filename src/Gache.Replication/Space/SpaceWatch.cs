@@ -5,7 +5,7 @@ using Gache.Replication.Requests;
 using Gache.Replication.Snapshots;
 using Gache.Replication.Transport;
 using Gache.Store;
-using Gache.Store.Commands;
+using Gache.Store.Admission;
 using Gache.Store.Settings;
 using Gache.Store.Snapshots;
 
@@ -97,12 +97,6 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public bool HasRoomForSlots => !IsLow && store.Bytes * 10 < MemoryBoundBytes * 9 && store.IdempotencyCount * 10 < Answers.Limit * 9
         && !IsBacklogDiskShort && (store.Indexes is not { } indexes || Indexes.UsedBytes < indexes.MaxBytes / 10 * 9);
 
-    /// <summary>True if some commands that need space cannot be proposed now. Nothing changes this while a batch is proposed.</summary>
-    public bool IsShort => IsLow || IsFull;
-
-    /// <summary>The used share of the sixteenth above the limit that commands may take to empty a queue; 1 if a disk is short.</summary>
-    public double UsedReserve => IsLow ? 1 : Math.Max(0, (store.Bytes + LeastHistoryBytes - MemoryBoundBytes) * 16.0 / MemoryBoundBytes);
-
     /// <summary>The memory that is left below the store's limit, in bytes.</summary>
     public long FreeMemoryBytes => MemoryBoundBytes - store.Bytes - LeastHistoryBytes;
 
@@ -138,20 +132,18 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
     private long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes); // the history can shrink by the rest (ChangeHistory.Fit)
 
-    /// <summary>Returns why a command that needs space cannot be proposed now, or null if it can.</summary>
-    public Refusal? RefusalOf(byte[] command)
-    {
-        bool usesReserve = (CommandKind)command[0] == CommandKind.Touch && UsedReserve < 1; // the holder of a lock must be able to renew it
-        if (IsFull && !usesReserve && !Command.IsOfHandedSlot(command))
-        {
-            return new Refusal(RefusalCode.MemoryFull,
-                $"writes are refused, because the memory limit of {MemoryBoundBytes} bytes is reached. "
-                + $"The store uses {store.Bytes} bytes, and its change history needs at least {LeastHistoryBytes} bytes. "
-                + "Reads and deletes still work. Delete keys, or raise --max-memory");
-        }
+    /// <summary>The used share of the sixteenth above the limit that commands may take to empty a queue.</summary>
+    private double UsedReserve => Math.Max(0, -FreeMemoryBytes * 16.0 / MemoryBoundBytes);
 
-        return IsLow ? Refusals.DiskFull : null;
-    }
+    /// <summary>Returns the limits of the next batch. Nothing changes them while it is proposed.</summary>
+    public WriteLimits LimitsWith(IndexedWrites? indexed) => new(WritableBytes, UsedReserve, IsLow, Backlog.Limits, indexed);
+
+    /// <summary>Returns the refusal for a write that meets the node's own limits; null while there is enough space.</summary>
+    public Refusal? DescribeShortage() => !IsFull ? IsLow ? Refusals.DiskFull : null : new Refusal(
+        RefusalCode.MemoryFull,
+        $"writes are refused, because the memory limit of {MemoryBoundBytes} bytes is reached. "
+        + $"The store uses {store.Bytes} bytes, and its change history needs at least {LeastHistoryBytes} bytes. "
+        + "Reads and deletes still work. Delete keys, or raise --max-memory");
 
     /// <summary>Returns true if the answer to a keyed write can be kept, beside those of the keyed writes that are proposed.</summary>
     public bool AdmitsAnswer(byte[] command, int proposed) =>

@@ -21,7 +21,7 @@ public sealed partial class Rehearsal
     {
         // An expiry is in the time of its slot, and apply may delete expired fields.
         if (!TakesBulkEffects || from.MayExpire || from.Items > MaxCopiedItems) return false;
-        if (MayBeCold(from.Key.Span) || MayBeCold(to.Key.Span)) return false;
+        if (Store.Cold.MayHold(from.Key.Span) || Store.Cold.MayHold(to.Key.Span)) return false;
         Spend((from.Items * (WorkOfChange / 2)) + from.Bytes); // first, so that too many are refused at once
         NoteUnlogged(from.Bytes);
         if (IsRefused) return true;
@@ -45,7 +45,7 @@ public sealed partial class Rehearsal
     {
         if (!TakesBulkEffects || changed.GetValueOrDefault(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
         if (!TryFind(slot, source, out BlockRecord record) || !record.IsLarge || record.IsHead) return false;
-        if (MayBeCold(source.Span) || MayBeCold(target.Span)) return false;
+        if (Store.Cold.MayHold(source.Span) || Store.Cold.MayHold(target.Span)) return false;
         Put(target, record.Value, expiry); // a large value is outside the blocks, so no change moves it
         if (IsRefused) return true;
         CollectionsMarshal.GetValueRefOrNullRef(changed, target).Source = source;

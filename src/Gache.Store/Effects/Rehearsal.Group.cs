@@ -14,9 +14,6 @@ public sealed partial class Rehearsal
     /// <summary>The most bytes of a group. Every member must have memory and disk space for them.</summary>
     public long MaxGroupBytes { get; set; } = long.MaxValue;
 
-    /// <summary>The most bytes by which a group may make the state larger.</summary>
-    public long MaxGrowthBytes { get; set; } = long.MaxValue;
-
     private void Write(in KeyEffect effect)
     {
         if (effect.Kind != EffectKind.SetDue && effect.Value.Length > MaxStoredBytes) Refuse(CommandEnd.TooLarge);

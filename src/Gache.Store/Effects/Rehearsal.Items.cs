@@ -55,12 +55,12 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override bool CanConvert(long items, long bytes)
     {
-        if (TakesLargeCommands) return HasSpace;
+        if (TakesLargeCommands) return !WriteLimits.IsShort;
 
         // One budget and some bytes stay free for the rest of the command. Earlier commands can go into an entry of their own.
         long work = (IsLong ? WorkLeft : LongFactor * MaxCommandWork) - MaxCommandWork;
         long capacity = MaxEntryBytes - SpareBytes - (effects.Length - before.Effects) - messages.Length - writtenBytes;
-        return HasSpace && (items * WorkOfChange) + (2 * bytes) <= work && (items * MaxItemEffectBytes) + bytes <= capacity;
+        return !WriteLimits.IsShort && (items * WorkOfChange) + (2 * bytes) <= work && (items * MaxItemEffectBytes) + bytes <= capacity;
     }
 
     /// <inheritdoc/>
@@ -78,7 +78,8 @@ public sealed partial class Rehearsal
 
         // Items that enter or leave the list of --overflow are written anew. So they count for the memory at once.
         bool isSame = source.Span.SequenceEqual(target.Span);
-        bool takesItems = isSame || (removesSource && slot == from.Slot && MayBeCold(source.Span) == MayBeCold(target.Span));
+        bool takesItems = isSame
+            || (removesSource && slot == from.Slot && Store.Cold.MayHold(source.Span) == Store.Cold.MayHold(target.Span));
         if (takesItems && !Planted.Is(PlantedFault.RenamedHeadDropped))
         {
             Close(source);
@@ -140,7 +141,7 @@ public sealed partial class Rehearsal
         Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
         long added = old is { } replaced ? value.Length - replaced.ValueLength : CollectionHead.BytesOfItem(key.Length, value.Length);
         if (old is { Expires: true }) growth -= DueFields.BytesOf(key.Length);
-        NoteOverflow(collection.Key.Span, old?.ValueLength ?? 0, value.Length);
+        tally.NoteItem(collection.Key.Span, old?.ValueLength ?? 0, value.Length);
         table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
         Note(collection, old is null ? 1 : 0, added);
         stores = true;
@@ -202,7 +203,7 @@ public sealed partial class Rehearsal
                 BlockRecord old = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
                 Spend(WorkOfKeptByte * old.LengthWithKey);
                 Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.ValueLength));
-                NoteOverflow(collection.Key.Span, old.ValueLength, newLength: 0);
+                tally.NoteItem(collection.Key.Span, old.ValueLength, newLength: 0);
             }
 
             undo.KeepRange(in cursor.Path, range);
@@ -237,7 +238,7 @@ public sealed partial class Rehearsal
     internal override bool TryDropItems(Collection collection, long copiedBytes)
     {
         long capacity = (MaxEntryBytes - EntryBytes) / 8;
-        if (TakesLargeCommands && HasDiskSpace) capacity = Math.Max(capacity, MaxGroupBytes - bytesOfParts - MaxEntryBytes);
+        if (TakesLargeCommands && !WriteLimits.IsDiskLow) capacity = Math.Max(capacity, MaxGroupBytes - bytesOfParts - MaxEntryBytes);
         if (copiedBytes > capacity || !TryChange(collection)) return false;
         Drop(collection.Slot, collection.Head);
         NoteRemoval();
@@ -274,7 +275,7 @@ public sealed partial class Rehearsal
     {
         if (!record.IsHead || IsRefused) return;
         var head = CollectionHead.Parse(record.Value);
-        NoteDroppedOverflow(slot, record.Key, head);
+        tally.NoteDropped(slot, record.Key, head);
         Drop(slot, head);
     }
 

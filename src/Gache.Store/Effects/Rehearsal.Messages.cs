@@ -17,7 +17,7 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override void Publish(ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message)
     {
-        if (!HasDiskSpace) Refuse(CommandEnd.NoSpace);
+        if (WriteLimits.IsDiskLow) Refuse(CommandEnd.NoSpace); // a message needs no memory, but it is in the log
         AddMessage(FirstSlot, topic, message);
     }
 

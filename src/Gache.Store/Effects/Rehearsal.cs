@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Gache.Primitives;
+using Gache.Store.Admission;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
@@ -33,6 +34,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     private readonly SlotTable table = store.Table;
     private readonly UndoLog undo = new(store.Table, store.Ledger);
+    private readonly CostTally tally = new(store);
     private readonly ByteWriter effects = new();
     private readonly ByteWriter receipts = new();
     private readonly NamedValues namedValues = new();
@@ -45,21 +47,21 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private int changes; // the records that apply will change
     private long growth; // of the state, by the present command
     private bool stores;
-    private double reserveShare; // that the present command may use
+    private uint? droppedIndex; // by the present command
     private int reservedBytes;
     private long writtenBytes; // of the values that the present command has stored, and not replaced
     private bool hasPadding; // a value of the present command may end with spare zeros
     private bool hasMetExpired; // the present command
     private bool needsEntry; // even without effects
 
-    /// <summary>False if memory or disk space is short. Then commands that make the state larger are refused.</summary>
-    public bool HasSpace { get; set; } = true;
+    /// <summary>The limits of memory, disk space and indexes.</summary>
+    public WriteLimits WriteLimits { get => tally.Limits; set => tally.Limits = value; }
 
-    /// <summary>The used share of the reserve above the memory's limit; 1 if there is none. See <see cref="AllowReserve"/>.</summary>
-    public double UsedReserve { get; set; } = 1;
+    /// <summary>The bytes by which the commands since <see cref="Begin"/> have grown indexed keys.</summary>
+    public long IndexedGrowthBytes { get; private set; }
 
-    /// <summary>False if disk space is short. Then no message is published: it needs no memory, but it is in the log.</summary>
-    public bool HasDiskSpace { get; set; } = true;
+    /// <summary>True if the last command got <see cref="CommandEnd.EntryFull"/> because it must wait for the indexes.</summary>
+    public bool WaitsForIndexes { get; private set; }
 
     /// <summary>True if a command since <see cref="Begin"/> has published a message.</summary>
     public bool HasMessages { get; private set; }
@@ -120,6 +122,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (id.Process != ReceiptId.OfDroppedIndex) namedValues.EndRequest(id);
     }
 
+    /// <summary>Notes that the present command is a slice of <c>FT.DROPINDEX DD</c>, so that members log a restore point.</summary>
+    /// <param name="index">A hash of the index's name. It is short, because the high bits of a receipt's number are flags.</param>
+    public void NoteDroppedIndex(uint index) => droppedIndex = index;
+
     /// <inheritdoc/>
     public override void BeginCommand(int slot, SlotSet? outdated)
     {
@@ -127,14 +133,14 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         usedCompactBuffers = 0;
         reachedSlots.Clear();
         (hasReachedRange, restsOnChanges, hasMetExpired, WaitsForIndexes) = (false, false, false, false);
-        (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
+        (before, writtenBytes, growth, stores) = ((undo.Count, effects.Length, changes), 0, 0, false);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
-        (listed, overflowBytes, isOfWorker, removes) = (default, 0, false, false);
+        tally.Begin();
     }
 
     /// <inheritdoc/>
-    public override void AllowReserve(bool takesJobs = true) => (reserveShare, isOfWorker) = (1, isOfWorker || takesJobs);
+    public override void AllowReserve(bool takesJobs = true) => tally.Allow(ReserveShare.Whole, takesJobs);
 
     /// <inheritdoc/>
     public override void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
@@ -197,7 +203,12 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <inheritdoc/>
-    public override bool Remove(ReadOnlyMemory<byte> key) => TryReach(key, out int slot) && TryFind(slot, key, out _) && Clear(slot, key);
+    public override bool Remove(ReadOnlyMemory<byte> key)
+    {
+        if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return false;
+        tally.NoteRemoved(key.Span);
+        return Clear(slot, key);
+    }
 
     /// <inheritdoc/>
     public override CommandEnd EndCommand(out bool hasChanged)
@@ -219,7 +230,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (isLarge) changed.TrimExcess();
         existedAtLastEvent = null;
         hasChanged = effects.Length > before.Effects || (mayFillGroup && parts.Count > 0);
-        MarkDroppedIndex(hasChanged);
+        if (droppedIndex is { } index && hasChanged && ReceiptCapacity >= reservedBytes)
+            AddReceipt(new ReceiptId(ReceiptId.OfDroppedIndex, index), []);
+
+        droppedIndex = null;
         if (hasChanged)
         {
             ChangingCommands++;
@@ -253,8 +267,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         return entries;
     }
 
-    /// <summary>A producer may remove a record, too. So that opens only half of the reserve, and the rest stays for workers.</summary>
-    internal override void NoteRemoval() => (reserveShare, removes) = (Math.Max(reserveShare, 0.5), true);
+    /// <inheritdoc/>
+    internal override void NoteRemoval() => tally.Allow(ReserveShare.Half);
 
     /// <inheritdoc/>
     private protected override bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record)
@@ -286,7 +300,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (Store.FeatureLevel < FeatureLevels.Sixth || !PackedValue.HasMagic(value)) return null;
         if (!TryFind(slot, key, out BlockRecord old) || old.IsHead) return null;
         bool isLarge = Math.Max(old.ValueLength, value.Length) > BlockRecord.InlineBytesMax;
-        return isLarge && MayBeCold(key.Span) ? null : ValueSplice.Between(old.Value, value);
+        return isLarge && Store.Cold.MayHold(key.Span) ? null : ValueSplice.Between(old.Value, value);
     }
 
     /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>
@@ -302,9 +316,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!isKnown)
         {
             change = undo.Keep(slot, key.Span) is { } old
-                ? new ChangedKey(slot, SizeOf(old), null, OldIndexedBytes: IndexedBytesOf(key.Span, old))
+                ? new ChangedKey(slot, SizeOf(old), null, Old: tally.NoteOld(slot, old))
                 : new ChangedKey(slot, 0, null);
-            NoteListed(slot, key.Span);
         }
 
         if (valueBytes is { } bytes)
@@ -361,13 +374,26 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         changes += changed.Count;
         WriteMessages();
         if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
-        bool usesDiskReserve = Backlog is { } backlog && !IsRefused && AdmitToBacklog(backlog);
-        growth -= Math.Min(0, overflowBytes); // those values did not count, so their removal frees no memory
-        if (growth > Math.Max(MaxGrowthBytes, MaxEntryBytes) && mayFillGroup) Refuse(CommandEnd.NoSpace);
-        bool fits = growth == 0 ? HasDiskSpace : growth < 0 || UsedReserve < reserveShare; // the holder of a lock can always renew it
-        if (stores && !HasSpace && !fits && !usesDiskReserve) Refuse(CommandEnd.NoSpace);
+        if (!IsRefused) Admit();
+    }
+
+    private void Admit()
+    {
+        if (tally.IsOn)
+        {
+            foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
+            {
+                BlockRecord? record = table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord now) ? now : null;
+                tally.NoteNew(change.Slot, key.Span, record, change.Old, hasNewValue: change.ValueBytes is not null);
+            }
+        }
+
+        WriteCost cost = tally.End(growth, stores);
+        cost.IsGroup = mayFillGroup && cost.Bytes > MaxEntryBytes;
+        Refuse(tally.Limits.Decide(cost, IsLong ? null : IndexedGrowthBytes));
+        WaitsForIndexes = Verdict == CommandEnd.EntryFull;
         CheckEntrySize();
-        if (Indexed is { } limits) AdmitToIndexes(limits);
+        if (!IsRefused) IndexedGrowthBytes += Math.Max(0, cost.IndexedBytes ?? 0);
     }
 
     private void CheckEntrySize()
@@ -384,8 +410,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
     /// <param name="Source">The key that had its last value before the command; empty if the value is no such copy.</param>
     /// <param name="Kept">The rest of its document from before the command, if only splices have changed it.</param>
-    /// <param name="OldIndexedBytes">Its memory before the command, if an index took it then.</param>
+    /// <param name="Old">What the limits have counted of it before the command.</param>
     private record struct ChangedKey(
         int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null,
-        ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null, long OldIndexedBytes = 0);
+        ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null, CostTally.OldKey Old = default);
 }

@@ -118,6 +118,9 @@ public sealed unsafe class ColdValues
     /// <summary>Returns the part of <see cref="ListedBytes"/> in a slot.</summary>
     public long ListedBytesOf(int slot) => listedBytesOfSlots?[slot] ?? 0;
 
+    /// <summary>Returns true if the large values of a key may leave memory. The log must then have each of them whole.</summary>
+    internal bool MayHold(ReadOnlySpan<byte> key) => Keys?.Contains(key) is true;
+
     /// <summary>Returns the bytes of a listed value with this length that may leave memory: all or none.</summary>
     internal static int BytesThatMayLeave(int length) => length > BlockRecord.InlineBytesMax ? length : 0;
 

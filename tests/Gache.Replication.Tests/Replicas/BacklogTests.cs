@@ -48,6 +48,18 @@ public sealed class BacklogTests
         room.Write("session", 6_000);
     }
 
+    [Fact]
+    public void A_full_store_takes_a_plain_write_that_does_not_grow_it()
+    {
+        using Room room = Start(voters: 1, "none");
+        room.Write("session", 100);
+        Assert.Equal(RefusalCode.MemoryFull, Fill(room).Code);
+        room.Write("session", 100);
+        room.Write("session", 99);
+        byte[] larger = Command.EncodeSet("session"u8, new byte[100]);
+        Assert.Equal(RefusalCode.MemoryFull, room.Answered(room.Leader.Replica.WriteAsync(larger).AsTask()).Refusal?.Code);
+    }
+
     private static Room Start(int voters, string overflow)
     {
         var settings = new LiveSettings(new SettingValues { Overflow = CacheKeys.ParseOverflow(overflow, out _) });

@@ -19,7 +19,7 @@ internal static class ItemDriver
         this KeyValueStore store, byte[] key, Action<Rehearsal> command, Moment now = default, bool hasSpace = true,
         double usedReserve = 1)
     {
-        var keys = new Rehearsal(store, MaxEntryBytes) { IsLong = true, HasSpace = hasSpace, UsedReserve = usedReserve };
+        var keys = new Rehearsal(store, MaxEntryBytes) { IsLong = true, WriteLimits = new(hasSpace ? long.MaxValue : 0, usedReserve) };
         keys.Begin(now);
         keys.BeginCommand(Slot.Of(key), null);
         command(keys);
