@@ -1,5 +1,6 @@
 using Gache.Commands.Scripts;
 using Gache.Store;
+using Gache.Store.Admission;
 using Gache.Store.Effects;
 
 namespace Gache.Commands;
@@ -201,6 +202,9 @@ public readonly record struct CallOptions(bool IsVersion3, int MaxValueBytes, in
 
     /// <summary>True if a lease may confirm the call, provided that it only reads. Otherwise a quorum must.</summary>
     public bool MayUseLease { get; init; }
+
+    /// <summary>The mark of the client's connection; null if the call has no connection, or its node cannot tell the mark.</summary>
+    public WorkerMark? Mark { get; init; }
 
     /// <summary>The place in line of a call that has waited; otherwise 0.</summary>
     /// <remarks>For a blocking command, when it came to its node, in ticks of the date. For others, the last turn to yield to.</remarks>

@@ -20,6 +20,7 @@ using Gache.Redis.Transactions;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Store.Admission;
 
 namespace Gache.Redis;
 
@@ -156,8 +157,12 @@ internal sealed class RedisSession : IDisposable
     public CallOptions Options => new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes)
     {
         ReportsKeys = IsTracking,
+        Mark = Mark,
         SplitsMset = IsStandalone || host.Settings.RedisMode == RedisMode.Standalone,
     };
+
+    /// <summary>Counts what the connection has taken out of the keys of <c>--overflow</c>.</summary>
+    public WorkerMark Mark { get; } = new();
 
     /// <summary>The options of the client's own commands, unless they block. Those that only read may use a lease.</summary>
     public CallOptions ReadOptions => Options with { MayUseLease = MayUseAnyLease };

@@ -94,6 +94,57 @@ public sealed class BacklogTests : IDisposable
     public void Workers_add_no_further_jobs_to_a_backlog_that_has_grown_on_a_short_disk(string commands, CommandEnd end) =>
         Assert.Equal(end, Run(commands, percent: 10, isDiskShort: true, isOvergrown: true));
 
+    [Theory]
+    [InlineData("RPOP {q}:long", CommandEnd.Done)]
+    [InlineData("ZREM {q}:schedule 1", CommandEnd.Done)]
+    [InlineData("XTRIM {q}:stream MAXLEN 1", CommandEnd.NoBacklogMemory)]
+    [InlineData("DEL {q}other", CommandEnd.NoBacklogMemory)]
+    [InlineData("RPOP {q}:empty", CommandEnd.NoBacklogMemory)]
+    public void A_connection_that_has_taken_a_job_may_put_jobs_back(string take, CommandEnd end)
+    {
+        keys.Mark = new WorkerMark();
+        Assert.Equal(CommandEnd.Done, Run(take, percent: 90));
+        Assert.Equal(end, Run("RPUSH {q}:long LARGE MEDIUM", percent: 89, isDiskShort: true));
+    }
+
+    [Fact]
+    public void Only_the_bytes_that_a_connection_has_taken_open_the_reserve_of_workers()
+    {
+        keys.Mark = new WorkerMark();
+        Run("RPUSH {q}:long MEDIUM", percent: 10);
+        Run("RPOP {q}:long", percent: 94);
+        Assert.Equal(CommandEnd.NoBacklogMemory, Run("RPUSH {q}:long LARGE", percent: 90));
+        Assert.Equal(CommandEnd.NoBacklogMemory, Run("RPUSH {q}:long MEDIUM", percent: 95));
+        Assert.Equal(CommandEnd.Done, Run("RPUSH {q}:long MEDIUM", percent: 94));
+    }
+
+    [Fact]
+    public void A_producer_on_the_connection_of_a_worker_adds_only_as_much_as_the_worker_takes()
+    {
+        keys.Mark = new WorkerMark();
+        for (int i = 0; i < 200; i++) Run("RPUSH {q}:long MEDIUM", percent: 10);
+        Run("RPOP {q}:long", percent: 90);
+        Assert.InRange(PushUntilRefused(), 62, 67); // the allowance
+        int pushed = 0;
+        for (int round = 0; round < 100; round++)
+        {
+            Run("RPOP {q}:long", percent: 90);
+            pushed += PushUntilRefused();
+        }
+
+        Assert.InRange(pushed, 100, 105);
+
+        int PushUntilRefused() =>
+            Enumerable.Range(0, 1_000).TakeWhile(_ => Run("RPUSH {q}:long MEDIUM", percent: 89) == CommandEnd.Done).Count();
+    }
+
+    [Fact]
+    public void A_mark_opens_no_reserve_for_other_keys()
+    {
+        (keys.Mark, keys.HasSpace, keys.HasReserve) = (new WorkerMark(1 << 20), false, true);
+        Assert.Equal(CommandEnd.NoSpace, Run("SET cache MEDIUM", percent: 100));
+    }
+
     [Fact]
     public void A_plain_write_gets_the_same_answer_as_in_a_transaction()
     {

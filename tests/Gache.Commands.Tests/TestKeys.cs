@@ -50,6 +50,9 @@ internal sealed class TestKeys : IDisposable
     /// <summary>The limits that follow from these properties.</summary>
     public WriteLimits WriteLimits => new(HasSpace ? long.MaxValue : 0, HasReserve ? 0 : 1, IsDiskLow, Backlog);
 
+    /// <summary>The mark of the connection that sends the next commands.</summary>
+    public WorkerMark? Mark { get; set; }
+
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; init; }
 
@@ -95,9 +98,11 @@ internal sealed class TestKeys : IDisposable
         };
         keys.Begin(Now);
         keys.BeginCommand(call.Slot, outdated: null);
+        keys.Mark = Mark;
         call.Execute(new CommandContext(keys, reply) { Random = random, AllowsLongStrings = AllowsLongStrings });
         CommandEnd end = keys.EndCommand(out bool hasChanged);
         Assert.False(hasChanged && call.IsReadOnly);
+        if (end == CommandEnd.Done) Mark?.Note(keys.MarkedBytes);
         Work = keys.Work;
         byte[][] effects = keys.End();
         foreach (byte[] entry in effects) Apply(LastEntry = entry);

@@ -43,7 +43,7 @@ public class RedisSeedsTests
     public void A_backlog_stops_neither_sessions_nor_workers()
     {
         WorldOptions options = MixedWorld.Of(default, seconds: 20) with { Plot = RedisPlot.Backlog, Replica = Backlogs.SmallReplica() };
-        PlayedSeeds.Play(options, 1).HaveEach(5, RedisCounts.RefusedJobs);
+        PlayedSeeds.Play(options, 1).HaveEach(5, RedisCounts.RefusedJobs, RedisCounts.ReturnedJobs);
     }
 
     [Fact]

@@ -198,6 +198,9 @@ internal readonly record struct ShardResult(
     /// <summary>True if a call has found that one of its watched keys has changed.</summary>
     public bool HasWatchedChanged { get; init; }
 
+    /// <summary>The change of the connection's mark, which a leader reports to the client's node; 0 for none.</summary>
+    public int MarkedBytes { get; init; }
+
     /// <summary>True if the operation was refused, but may have had an effect.</summary>
     public bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
 

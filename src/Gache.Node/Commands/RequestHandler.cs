@@ -54,12 +54,14 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         if (isRead) return await SendAsync(null, gone).ConfigureAwait(false);
         (ShardResult[] ends, Receipt logged) =
             await router.WriteInTermAsync(own, peer, SendAsync, new(timeout), parts: 1, gone).ConfigureAwait(false);
-        return logged.Kind switch
+        ends = logged.Kind switch
         {
             ReceiptKind.Executed => RequestWire.ReadEnds(logged.Content, calls) ?? ends,
             ReceiptKind.NotExecuted => [.. calls.Select(_ => ends is [{ IsUnknown: false } why] ? why : RequestWire.NoEffect)],
             _ => ends,
         };
+        for (int i = 0; i < Math.Min(ends.Length, calls.Count); i++) calls[i].Options.Mark?.Note(ends[i].MarkedBytes);
+        return ends;
 
         async Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until)
         {
@@ -72,6 +74,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             var request = new ForwardedCalls(calls, ticket?.Term ?? 0, ticket?.Id)
             {
                 IsLong = isLong, TellsSplit = tellsSplit, TellsLease = tellsLease,
+                TellsMarks = !isRead && router.LevelOf(own.Status, peer) >= FeatureLevels.Tenth,
             };
             ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
             CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body).ConfigureAwait(false);

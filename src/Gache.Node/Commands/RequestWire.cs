@@ -9,6 +9,7 @@ using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store;
+using Gache.Store.Admission;
 using Gache.Store.Effects;
 
 namespace Gache.Node.Commands;
@@ -28,6 +29,9 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
     /// <summary>True if the leader may be told <see cref="CallOptions.MayUseLease"/>.</summary>
     public bool TellsLease { get; init; }
 
+    /// <summary>True if the leader may be told <see cref="CallOptions.Mark"/>.</summary>
+    public bool TellsMarks { get; init; }
+
     /// <summary>True if the leader does not know a script. The calls cannot run then.</summary>
     public bool LacksScripts { get; init; }
 }
@@ -36,13 +40,15 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// <remarks>
 /// Numbers are little-endian, and a blob has its length first (4 bytes). A request is the term (8) and the receipt's id (8, 8), or zeros;
 /// then whether it is long (1), a list of scripts, and the number of calls (2). A list is the number of its blobs (4), and these. A call
-/// is its flags (1), the largest value and reply (4, 4), perhaps an arrival (8), perhaps two lists of the caller's prefixes, the number of
-/// watched keys (2) with a blob and a version (8, 8) for each, and the number of commands (2). A command is its database (1), the number
+/// is its flags (1), the largest value (4), perhaps its connection's mark (4, 4), the largest reply (4), perhaps an arrival (8),
+/// perhaps two lists of the caller's prefixes, the number of watched keys (2) with a blob and a version (8, 8) for each,
+/// and the number of commands (2). A command is its database (1), the number
 /// of its arguments (4), and a blob for each. A script is named by its hash. In <see cref="CallKind.LongCommands"/> a call's
 /// number 65,535 is followed by the real one (4). The hash of a function's library follows the arguments, as a blob.
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal with its
 /// code (1) and a blob. A reply may end with <see cref="ReplyKinds"/>, and an answer with each call's run time in microseconds (4),
 /// unless a released node sends or reads it. A call that must yield has the number of a turn (8).
+/// The change of a mark (4) comes right after a reply's blob.
 /// </remarks>
 internal static class RequestWire
 {
@@ -62,6 +68,9 @@ internal static class RequestWire
     private const byte LeaseFlag = 128; // of a call: the leader lease may confirm it. Only from feature level 7 on
     private const byte TellsKindsFlag = 32; // of a reply: an error without a kind is an ordinary one. Released leaders never set it
     private const byte KindsFlag = 64; // of a reply: its ReplyKinds follow
+    private const byte MarkedFlag = 4; // of a reply: the change of the mark follows. Only if the call had a mark
+    private const uint NewMarkBit = 1u << 31; // of a call's largest value: a mark follows. Only from feature level 10 on
+    private const uint SameMarkBit = 1u << 30; // instead: the call has the mark of the call before it
     private const int BytesOfEnd = 2 + sizeof(uint);
 
     /// <summary>The result of a call that surely had no effect, although a leader may have seen it.</summary>
@@ -91,13 +100,14 @@ internal static class RequestWire
     {
         int textBytes = texts?.Sum(static script => sizeof(uint) + script.Text.Length) ?? 0;
         if (client is not null) textBytes += sizeof(uint) + (3 * client.Length);
-        var writer = new ByteWriter(32 + textBytes + request.Calls.Sum(static call => 40 + (5 * call.Commands.Count) + call.Bytes));
+        var writer = new ByteWriter(32 + textBytes + request.Calls.Sum(static call => 48 + (5 * call.Commands.Count) + call.Bytes));
         writer.WriteUInt64(request.Term);
         writer.WriteUInt64(request.Receipt?.Process ?? 0);
         writer.WriteUInt64(request.Receipt?.Number ?? 0);
         writer.WriteBoolean(request.IsLong);
         WriteList(writer, texts is { Count: > 0 } ? [.. texts.Select(static script => script.Text)] : []);
         writer.WriteUInt16((ushort)request.Calls.Count);
+        WorkerMark? lastMark = null;
         foreach (CommandCall call in request.Calls)
         {
             KeyRights? rights = call.Options.Rights;
@@ -107,7 +117,15 @@ internal static class RequestWire
             if (request.TellsSplit && call.Options.SplitsMset) parts |= SplitFlag;
             if (request.TellsLease && call.Options.MayUseLease) parts |= LeaseFlag;
             writer.WriteByte((byte)(Flags(call.Options.IsVersion3, call.IsTransaction) | parts));
-            writer.WriteUInt32((uint)call.Options.MaxValueBytes);
+            WorkerMark? mark = request.TellsMarks ? call.Options.Mark : null;
+            writer.WriteUInt32((uint)call.Options.MaxValueBytes | (mark is null ? 0 : mark == lastMark ? SameMarkBit : NewMarkBit));
+            if (mark is not null && mark != lastMark)
+            {
+                writer.WriteUInt32((uint)mark.TakenBytes);
+                writer.WriteUInt32((uint)mark.AllowanceBytes);
+            }
+
+            lastMark = mark;
             writer.WriteUInt32((uint)call.Options.MaxReplyBytes);
             if (call.Options.Arrival != 0) writer.WriteUInt64((ulong)call.Options.Arrival);
             if (rights?.Rules is { } rules)
@@ -165,7 +183,9 @@ internal static class RequestWire
         var calls = new CommandCall[count];
         for (int i = 0; i < count; i++)
         {
-            if (ReadCall(ref reader, bytes, scripts, isLong ? maxLongReplyBytes : int.MaxValue, isReleased) is not { } call) return null;
+            WorkerMark? lastMark = i == 0 ? null : calls[i - 1].Options.Mark;
+            int maxReplyBytes = isLong ? maxLongReplyBytes : int.MaxValue;
+            if (ReadCall(ref reader, bytes, scripts, maxReplyBytes, isReleased, lastMark) is not { } call) return null;
             calls[i] = call;
         }
 
@@ -224,8 +244,10 @@ internal static class RequestWire
                 KeyReport? report = capacity == int.MaxValue ? end.Report : null; // a receipt has none
                 ReplyKinds? kinds = tellsKinds ? end.Kinds : null;
                 int parts = (report is null ? 0 : ReportFlag) | (tellsKinds ? TellsKindsFlag : 0) | (kinds is null ? 0 : KindsFlag);
+                if (end.MarkedBytes != 0) parts |= MarkedFlag;
                 writer.WriteByte((byte)(Flags(end.HasChanged, end.HasWatchedChanged) | parts));
                 writer.WriteBlob(end.Value.Span);
+                if (end.MarkedBytes != 0) writer.WriteUInt32((uint)end.MarkedBytes);
                 report?.WriteTo(writer);
                 kinds?.WriteTo(writer);
             }
@@ -235,7 +257,7 @@ internal static class RequestWire
         return writer.WrittenMemory;
 
         static int SizeOf(in ShardResult end) => BytesOfEnd + end.Value.Length + (end.Kinds?.Bytes ?? 0)
-            + (end.Kind == ShardResultKind.MustYield ? sizeof(long) : 0)
+            + (end.Kind == ShardResultKind.MustYield ? sizeof(long) : 0) + (end.MarkedBytes == 0 ? 0 : sizeof(int))
             + (end.Answer.Refusal is { } refusal ? System.Text.Encoding.UTF8.GetByteCount(refusal.Detail) : 0);
     }
 
@@ -265,6 +287,7 @@ internal static class RequestWire
             ends[i] = new ShardResult(kind, Value: kind == ShardResultKind.Replied ? ReadPart(ref reader, bytes) : default)
             {
                 HasChanged = (second & FirstFlag) != 0, HasWatchedChanged = (second & SecondFlag) != 0,
+                MarkedBytes = (second & MarkedFlag) != 0 ? (int)reader.ReadUInt32() : 0,
                 Report = (second & ReportFlag) != 0 ? KeyReport.Read(ref reader) : null,
                 Kinds = (second & KindsFlag) != 0 ? ReplyKinds.Read(ref reader) : null,
                 LacksKinds = kind == ShardResultKind.Replied && (second & TellsKindsFlag) == 0,
@@ -319,11 +342,16 @@ internal static class RequestWire
     private static bool IsKey(int length) => length is > 0 and <= StoreLimits.MaxLongKeyBytes;
 
     private static CommandCall? ReadCall(
-        ref ByteReader reader, ReadOnlyMemory<byte> bytes, KnownScripts scripts, int maxReplyBytes, bool isReleased)
+        ref ByteReader reader, ReadOnlyMemory<byte> bytes, KnownScripts scripts, int maxReplyBytes, bool isReleased, WorkerMark? lastMark)
     {
         byte flags = reader.ReadByte();
-        int maxValueBytes = (int)Math.Min(reader.ReadUInt32(), StoreLimits.MaxValueBytes);
+        uint value = reader.ReadUInt32();
+        int maxValueBytes = (int)Math.Min(value & ~(NewMarkBit | SameMarkBit), StoreLimits.MaxValueBytes);
+        WorkerMark? mark = (value & NewMarkBit) != 0 ? new((int)reader.ReadUInt32(), (int)reader.ReadUInt32())
+            : (value & SameMarkBit) != 0 ? lastMark
+            : null;
         var options = new CallOptions((flags & FirstFlag) != 0, maxValueBytes, (int)Math.Min(reader.ReadUInt32(), maxReplyBytes));
+        if (mark is not null) options = options with { Mark = mark };
         if ((flags & ReportFlag) != 0) options = options with { ReportsKeys = true };
         if ((flags & SplitFlag) != 0) options = options with { SplitsMset = true };
         if ((flags & LeaseFlag) != 0) options = options with { MayUseLease = true };

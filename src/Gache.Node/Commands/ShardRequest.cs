@@ -239,6 +239,7 @@ internal sealed class ShardRequest : StoreRequest
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
+        (keys as Rehearsal)?.Mark = call.Options.Mark;
         if (!call.IsOnOneSlot) CallLinks.Begin(call, keys, Parts);
         if (IsLong && !keys.IsLarge && IsOnStringsOfOneSlot(call)) keys.AllowWork(MaxWorkOnStrings);
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
@@ -286,9 +287,11 @@ internal sealed class ShardRequest : StoreRequest
         }
 
         keys.CountReply(replies.Length - from);
+        int markedBytes = end == CommandEnd.Done && keys is Rehearsal rehearsal ? rehearsal.MarkedBytes : 0;
+        call.Options.Mark?.Note(markedBytes);
         return new ShardResult(ShardResultKind.Replied, new(null, Number: from), replies.Written[from..])
         {
-            HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged, Kinds = kinds,
+            HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged, Kinds = kinds, MarkedBytes = markedBytes,
         };
     }
 

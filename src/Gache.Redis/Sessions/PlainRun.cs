@@ -84,6 +84,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
             Invocation command = InvocationOf(args);
             if (!command.Row.Takes(args.Count) || RedisLogin.Authorize(grant, command, host.Settings.Levels, out _) != Permit) break;
             if (Count == 0 && session.MovedTo(command) is not null) break; // the others are for the same shard
+            if (session.Mark.HasBytes && MayPutJobBack(command)) break;
             if ((watches && session.Watch.MissingKeysOf(command) is not null) || !TryAdd(command)) break;
         }
 
@@ -166,6 +167,9 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         CollectionsMarshal.AsSpan(session.Arrived)[session.Next..session.TurnEnd];
 
     private RedisCommand RowOf(in RespArgs args) => only ?? host.Rows.Find(args.Span(0))!;
+
+    /// <summary>Such a write needs the mark of its connection, which only a rehearsal gets.</summary>
+    private bool MayPutJobBack(in Invocation command) => HasWrites && host.Live.Values.Overflow?.Contains(command.Args.Span(1)) is true;
 
     private bool TryAdd(in Invocation command)
     {

@@ -17,7 +17,7 @@ internal sealed class CostTally(KeyValueStore store)
     private const int ShortQueueItems = 100;
 
     private WriteCost cost;
-    private (int Keys, long Items, bool GrowsQueue, bool GrowsStream) listed;
+    private (int Keys, long Items, bool GrowsQueue, bool GrowsStream, bool IsOnlyForWorkers) listed;
 
     /// <summary>The limits of the rehearsal.</summary>
     public WriteLimits Limits { get; set => (field, IsOn) = (value, value.Backlog is not null || value.Indexed is not null); } =
@@ -56,7 +56,7 @@ internal sealed class CostTally(KeyValueStore store)
         cost.Expires |= record is { Expires: true };
         (ValueKind kind, long count) = record is { } now ? CountListed(slot, now, sign: 1) : default;
         cost.IsOfWorker |= count < old.Items && kind != ValueKind.Stream; // producers trim streams
-        cost.IsOfWorker |= QueueLibraries.IsOnlyForWorkers(key, kind);
+        listed.IsOnlyForWorkers |= QueueLibraries.IsOnlyForWorkers(key, kind);
         if (count <= Math.Max(old.Items, ShortQueueItems)) return;
         listed.GrowsQueue |= kind is ValueKind.List or ValueKind.SortedSet;
         listed.GrowsStream |= kind is ValueKind.Stream;
@@ -87,16 +87,26 @@ internal sealed class CostTally(KeyValueStore store)
         if (largeBytes > 0) cost.OverflowBytes -= (long)(largeBytes * (head.Bytes / (double)sampledBytes));
     }
 
-    /// <summary>Returns the cost of the command, given its net growth of the state.</summary>
-    public WriteCost End(long growthBytes, bool stores) => cost with
+    /// <summary>Returns the cost of the command.</summary>
+    /// <param name="growthBytes">Its net growth of the state.</param>
+    /// <param name="stores">False if it only removes keys.</param>
+    /// <param name="mark">The mark of its connection; null if it has none.</param>
+    /// <param name="markedBytes">The argument for <see cref="WorkerMark.Note"/>, if the command takes effect.</param>
+    public WriteCost End(long growthBytes, bool stores, WorkerMark? mark, out int markedBytes)
     {
-        Stores = stores,
-        Bytes = growthBytes - Math.Min(0, cost.OverflowBytes),
-        ListedBytes = cost.ListedBytes > growthBytes ? growthBytes : cost.ListedBytes, // a move from an unlisted key grows no store
+        (cost.Stores, cost.Bytes, markedBytes) = (stores, growthBytes - Math.Min(0, cost.OverflowBytes), 0);
+        if (cost.ListedBytes is not { } listedBytes) return cost;
+        long bytes = Math.Min(listedBytes, growthBytes); // a move from an unlisted key does not grow the store
+        cost.ListedBytes = bytes;
 
         // A stream beside other keys is a log of events, and no queue.
-        LengthensQueue = listed.Items > 0 && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1)),
-    };
+        cost.LengthensQueue = listed.Items > 0 && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1));
+        bool counts = bytes < 0 ? cost.IsOfWorker : !listed.IsOnlyForWorkers;
+        if (counts && mark is not null) markedBytes = (int)Math.Clamp(bytes, -int.MaxValue, int.MaxValue);
+        cost.IsOfWorker |= listed.IsOnlyForWorkers || (bytes > 0 && mark?.PaysFor(bytes) is true);
+        cost.IsAllowed = mark?.Allows(bytes) is true;
+        return cost;
+    }
 
     private bool IsListed(ReadOnlySpan<byte> key) => Limits.Backlog?.Keys.Contains(key) is true;
 

@@ -33,8 +33,11 @@ public record struct WriteCost
     /// <summary>True if the listed keys have more items afterwards, and a long queue has got some of them.</summary>
     public bool LengthensQueue { get; set; }
 
-    /// <summary>True if the write removes something from listed keys, or if it has another proof that a worker has sent it.</summary>
+    /// <summary>True if the write removes something from listed keys, or if its connection's mark or its key shows a worker.</summary>
     public bool IsOfWorker { get; set; }
+
+    /// <summary>True if the allowance of its connection's mark covers the write.</summary>
+    public bool IsAllowed { get; set; }
 
     /// <summary>True if the write moves or claims jobs.</summary>
     public bool MovesJobs { get; set; }
@@ -43,10 +46,10 @@ public record struct WriteCost
     public readonly WriteRank Rank =>
         MovesJobs ? WriteRank.Move
         : IsOfWorker ? WriteRank.Worker
-        : LengthensQueue ? WriteRank.Producer
-        : ListedBytes > LargeBytes ? IsTemporary ? WriteRank.Result : WriteRank.Producer
-        : ListedBytes > SmallBytes ? WriteRank.Other
-        : WriteRank.Small;
+        : !LengthensQueue && ListedBytes <= LargeBytes ? ListedBytes > SmallBytes ? WriteRank.Other : WriteRank.Small
+        : IsAllowed ? WriteRank.Other
+        : !LengthensQueue && IsTemporary ? WriteRank.Result
+        : WriteRank.Producer;
 
     /// <summary>The growth of the listed keys that meets the memory limit.</summary>
     internal readonly long? ListedMemoryBytes => ListedBytes - Math.Min(0, OverflowBytes);
@@ -67,7 +70,7 @@ public enum WriteRank
     /// <summary>It adds over 4 KiB that expire or replace something, like the result of a job.</summary>
     Result,
 
-    /// <summary>It adds up to 4 KiB.</summary>
+    /// <summary>It adds up to 4 KiB, or uses the allowance of a mark.</summary>
     Other,
 
     /// <summary>It adds up to 256 bytes, like a lock.</summary>

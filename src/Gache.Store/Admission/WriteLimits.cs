@@ -50,12 +50,8 @@ public readonly record struct WriteLimits(
     private bool ExceedsBacklogMemory(in WriteCost cost) => cost.ListedMemoryBytes > 0 && Backlog is { } backlog
         && backlog.UsedBytes + cost.ListedMemoryBytes > backlog.LimitBytes / 100 * CeilingOf(cost.Rank);
 
-    private bool ExceedsBacklogDisk(in WriteCost cost) => cost.AddsJob && Backlog is { } backlog && cost.Rank switch
-    {
-        WriteRank.Move => false,
-        WriteRank.Worker => backlog.IsOvergrown,
-        _ => backlog.IsDiskShort || IsDiskLow,
-    };
+    private bool ExceedsBacklogDisk(in WriteCost cost) => cost is { AddsJob: true, MovesJobs: false } && Backlog is { } backlog
+        && (cost.IsOfWorker || cost.IsAllowed ? backlog.IsOvergrown : backlog.IsDiskShort || IsDiskLow);
 
     private bool ExceedsMemory(in WriteCost cost) => cost.IsGroup
         ? cost.Bytes > WritableBytes

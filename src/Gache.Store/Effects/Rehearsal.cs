@@ -57,6 +57,12 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <summary>The limits of memory, disk space and indexes.</summary>
     public WriteLimits WriteLimits { get => tally.Limits; set => tally.Limits = value; }
 
+    /// <summary>The mark of the present command's connection. Set it after <see cref="BeginCommand"/>.</summary>
+    public WorkerMark? Mark { get; set; }
+
+    /// <summary>The argument for <see cref="WorkerMark.Note"/>, if the last command was not refused.</summary>
+    public int MarkedBytes { get; private set; }
+
     /// <summary>The bytes by which the commands since <see cref="Begin"/> have grown indexed keys.</summary>
     public long IndexedGrowthBytes { get; private set; }
 
@@ -136,6 +142,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (before, writtenBytes, growth, stores) = ((undo.Count, effects.Length, changes), 0, 0, false);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
+        (Mark, MarkedBytes) = (null, 0);
         tally.Begin();
     }
 
@@ -388,7 +395,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             }
         }
 
-        WriteCost cost = tally.End(growth, stores);
+        WriteCost cost = tally.End(growth, stores, Mark, out int markedBytes);
+        MarkedBytes = markedBytes;
         cost.IsGroup = mayFillGroup && cost.Bytes > MaxEntryBytes;
         Refuse(tally.Limits.Decide(cost, IsLong ? null : IndexedGrowthBytes));
         WaitsForIndexes = Verdict == CommandEnd.EntryFull;

@@ -142,6 +142,34 @@ public sealed class OverflowTests
         }
     }
 
+    [Fact]
+    public async Task A_worker_puts_jobs_back_into_a_full_backlog_at_any_node_and_after_a_failover()
+    {
+        await using Shard shard = await Shard.StartAsync(3, [.. Small, "--overflow", "queue:", "--redis-mode", "standalone"]);
+        Node leader = await shard.LeaderAsync();
+        Node follower = shard.Running.First(node => node != leader);
+        using RespClient producer = await RespClient.OpenAsync(follower.Port);
+        using RespClient near = await RespClient.OpenAsync(leader.Port), far = await RespClient.OpenAsync(follower.Port);
+        string job = new('j', 1_500), result = new('r', 20_000);
+        await PushUntilRefusedAsync(200);
+        foreach (RespClient worker in new[] { near, far }) Assert.Equal($"\"{job}\"", await worker.AskAsync("RPOP", Queue));
+        await PushUntilRefusedAsync(1);
+        Assert.Equal("OK", await near.AskAsync("SET", "queue:result", result));
+
+        await leader.Process.KillAsync();
+        await shard.LeaderAsync();
+        await PushUntilRefusedAsync(1);
+        Assert.StartsWith(":", await far.AskAsync("RPUSH", Queue, job), StringComparison.Ordinal);
+
+        async Task PushUntilRefusedAsync(int count)
+        {
+            string reply;
+            do reply = await producer.AskAsync(["LPUSH", Queue, .. Enumerable.Repeat(job, count)]);
+            while (reply.StartsWith(':'));
+            Assert.Contains("--overflow", reply, StringComparison.Ordinal);
+        }
+    }
+
     private static Task HasListAsync(Node node) => Wait.UntilAsync("the log has the list", async () =>
     {
         Answer head = await node.Client.SendAsync(HttpMethod.Head, $"{node.Url}/backup");

@@ -43,6 +43,7 @@ internal static class RedisCounts
     public const string SearchesAfterSnapshots = "searches at members that have loaded a snapshot";
     public const string Cursors = "pages of cursors that another node has read";
     public const string DroppedIndexes = "indexes that were dropped with their documents";
+    public const string ReturnedJobs = "jobs that a worker put back into a full backlog";
     public const string RefusedJobs = "jobs that a full backlog refused";
 
     /// <summary>See <see cref="Redis.ColdJobs"/>.</summary>
