@@ -316,7 +316,7 @@ internal sealed class StatusSource(
         string limit = ByteSize.Describe(shard.LimitBytes);
         string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
         string ofIndexes = store.Indexes?.Bytes is > 0 and long bytes ? $"Search indexes use {ByteSize.Describe(bytes)}. " : "";
-        if (ofIndexes.Length > 0 && !shard.IsMemoryFull) ofIndexes += "Writes that grow indexed keys fail from 90 % on. ";
+        if (ofIndexes.Length > 0 && !shard.IsMemoryFull) ofIndexes += "Writes that grow indexed keys may fail from 90 % on. ";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,

@@ -41,7 +41,7 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
             string sizes = $"Search indexes use {ByteSize.Describe(used)}, and may use {ByteSize.Describe(limit)}";
             string cure = limit == indexes!.MaxBytes
                 ? $"{sizes}: 3/8 of the node's memory. Delete keys, drop an index, add a shard, or give the nodes more memory"
-                : $"{sizes}: what the data leaves of 90 % of --max-memory. Delete keys, drop an index, or raise --max-memory";
+                : $"{sizes}: other keys need the rest of --max-memory. Delete keys, drop an index, or raise --max-memory";
             return used >= limit
                 ? new Alarm(AlarmCode.IndexFull, $"writes that grow indexed keys are refused now. Other writes still work. {cure}")
                 : new Alarm(AlarmCode.IndexLow, $"writes that grow indexed keys will soon be refused. {cure}");
@@ -64,7 +64,7 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
         long freeBytes = LimitBytes - UsedBytes;
         long batchBytes = Math.Max(1, freeBytes / MaxIndexBytesOfByte) - pending.Bytes;
 
-        // That one write may be a large transaction. It gets half of the tenth that stays for other keys, at the present ratio of sizes.
+        // That one write may be a large transaction. It gets a further twentieth of the limit, at the present ratio of sizes.
         double factor = 1 + (UsedBytes / (double)Math.Max(store.ContentBytes, space.MemoryBoundBytes / 100));
         long maxGrowthBytes = freeBytes <= 0 ? 0 : (long)((freeBytes + (space.MemoryBoundBytes / 20.0)) / factor);
         return new IndexedWrites(Math.Max(0, batchBytes), maxGrowthBytes);

@@ -44,7 +44,8 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
     /// <summary>The memory of the store without indexes, and without the old records that a snapshot keeps for a while.</summary>
     protected long DataBytes => store.Bytes - store.PreimageBytes - Bytes;
 
-    /// <summary>Returns the limit of all indexes in bytes, given that of the store. A tenth of that stays for other keys.</summary>
+    /// <summary>Returns the limit of all indexes in bytes, given that of the store.</summary>
+    /// <remarks>Other keys keep as much free memory as the indexes take, but at most a tenth of the store's limit.</remarks>
     public long LimitBytes(long storeLimitBytes) => LimitBytes(storeLimitBytes, DataBytes);
 
     /// <summary>Does one slice of each of the given kinds of work. It is cheap if there is none.</summary>
@@ -57,7 +58,8 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
     public abstract bool Cover(ReadOnlySpan<byte> key, ValueKind kind);
 
     /// <summary>Returns the limit of all indexes beside so much data, in bytes.</summary>
-    protected long LimitBytes(long storeLimitBytes, long dataBytes) => Math.Min(maxBytes, (storeLimitBytes / 10 * 9) - dataBytes);
+    protected long LimitBytes(long storeLimitBytes, long dataBytes) =>
+        Math.Min(maxBytes, Math.Max((storeLimitBytes / 10 * 9) - dataBytes, (storeLimitBytes - dataBytes) / 2));
 }
 
 /// <summary>The facts that decide whether an index fits.</summary>

@@ -63,6 +63,19 @@ public sealed class IndexLimitTests
         Assert.InRange(room.Leader.Store.Indexes.Bytes, indexBytes / 10 * 9, indexBytes / 10 * 11);
     }
 
+    [Fact]
+    public void A_small_index_does_not_cost_its_keys_a_tenth_of_the_memory()
+    {
+        using Room room = Start(voters: 1);
+        Create(room);
+        Put(room, 0, 1);
+        for (int i = 0; room.Leader.Store.Bytes < Limit / 100 * 92; i++) room.Write($"session:{i}", 4_000);
+
+        Assert.Null(Put(room, 1, 1)[0].Refusal);
+        Assert.Equal(CommandEnd.Done, Rehearse(room, static keys => keys.PutDocument(Key(-1), Text(2), Expiry.Never)));
+        Assert.DoesNotContain(AlarmCode.IndexFull, AlarmsOf(room, room.Leader));
+    }
+
     [Theory]
     [InlineData(FeatureLevels.Ninth, 95)]
     [InlineData(FeatureLevels.Eighth, 110)]
