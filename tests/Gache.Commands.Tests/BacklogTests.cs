@@ -180,6 +180,18 @@ public sealed class BacklogTests : IDisposable
     }
 
     [Theory]
+    [InlineData("bull:,queue:", "Sidekiq, add schedule,retry,dead to")]
+    [InlineData("db2/queue:,db2/schedule,db2/dead,retry", "Sidekiq, add db2/retry to")]
+    [InlineData("celery", "Celery, add unacked to")]
+    [InlineData("queue:,schedule,retry,dead,celery,unacked,db3", null)]
+    public void A_list_that_has_a_queue_without_the_other_keys_of_its_library_gets_a_warning(string list, string? advice)
+    {
+        string[] warnings = [.. QueueLibraries.FindGaps(CacheKeys.ParseOverflow(list, out _)!)];
+        if (advice is null) Assert.Empty(warnings);
+        else Assert.Contains(advice, Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("volatile-lru")]
     [InlineData("bull:,Volatile_LRU")]
     [InlineData("on")]

@@ -1,4 +1,5 @@
 using Gache.Redis.Admin;
+using Gache.Store.Backlogs;
 using Gache.Store.Settings;
 
 namespace Gache.Server.Options;
@@ -9,7 +10,7 @@ internal sealed class OverriddenOptions(ServerOptions options)
 {
     private string[] reported = [];
 
-    /// <summary>Returns a sentence for each overridden option and for evictable queues, but none that the last call has found.</summary>
+    /// <summary>Returns a sentence for each overridden option and for endangered queues, but none that the last call has found.</summary>
     public string[] FindNew(SettingValues values)
     {
         SettingValues own = options.Defaults with { MaxStoreBytes = options.MaxMemoryBytes };
@@ -30,6 +31,7 @@ internal sealed class OverriddenOptions(ServerOptions options)
                 + "To keep them, list only the keys of your cache in --evict"];
         }
 
+        if (values.Overflow is { } listed) reported = [.. reported, .. QueueLibraries.FindGaps(listed)];
         return [.. reported.Except(before)];
     }
 }

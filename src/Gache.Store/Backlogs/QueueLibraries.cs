@@ -1,8 +1,27 @@
+using System.Text;
+using Gache.Store.Eviction;
+
 namespace Gache.Store.Backlogs;
 
 /// <summary>The keys in which well-known libraries keep a job that a worker has popped.</summary>
 public static class QueueLibraries
 {
+    private static readonly (string Name, string Queue, string[] Keys)[] All =
+    [
+        ("Sidekiq", "queue:default", ["schedule", "retry", "dead"]),
+        ("Celery", "celery", ["unacked"]),
+    ];
+
+    /// <summary>Returns a warning for each library whose default queue is in a list of <c>--overflow</c> without its other keys.</summary>
+    public static IEnumerable<string> FindGaps(CacheKeys listed) =>
+        from database in Enumerable.Range(0, Databases.Count)
+        from library in All
+        where IsIn(listed, database, library.Queue)
+        let missing = library.Keys.Where(key => !IsIn(listed, database, key)).Select(key => database == 0 ? key : $"db{database}/{key}")
+        where missing.Any()
+        select $"If you use {library.Name}, add {string.Join(',', missing)} to --overflow. "
+            + "Otherwise the jobs that its workers keep there can fill the memory, and get lost";
+
     /// <summary>Returns true for Celery's <c>unacked</c> and Sidekiq's <c>retry</c> and <c>dead</c>, with any prefix.</summary>
     /// <remarks>
     /// These libraries pop a job on one connection, and may store it on another. Neither the command nor its connection shows the
@@ -11,4 +30,7 @@ public static class QueueLibraries
     internal static bool IsOnlyForWorkers(ReadOnlySpan<byte> key, ValueKind kind) => kind == ValueKind.Hash
         ? key.EndsWith("unacked"u8)
         : kind == ValueKind.SortedSet && (key.EndsWith("retry"u8) || key.EndsWith("dead"u8));
+
+    private static bool IsIn(CacheKeys listed, int database, string name) =>
+        listed.Contains(Databases.KeyOf(database, Encoding.ASCII.GetBytes(name)).Span);
 }
