@@ -23,8 +23,8 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
     /// <summary>True if the log may have parts of key names.</summary>
     public bool LogsKeys { get; init; }
 
-    /// <summary>True if anybody may read all keys. Otherwise no page has their names, because <c>/readyz</c> needs no login.</summary>
-    public bool ShowsKeys { get; init; }
+    /// <summary>Returns true while anybody may read all keys. Otherwise no page has their names: <c>/readyz</c> needs no login.</summary>
+    public Func<bool> ShowsKeys { get; init; } = static () => false;
 
     /// <summary>Logs the present alarms, and from now on all changes, also if nobody asks.</summary>
     public void Start()
@@ -38,7 +38,7 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
     {
         Alarm[] raised = [.. OfShard(), .. router.Cluster?.Alarms ?? [], .. ofProcess()];
         log.Update(LogsKeys ? Array.ConvertAll(raised, static alarm => alarm.WithKeyDetail()) : raised);
-        return ShowsKeys ? Array.ConvertAll(raised, static alarm => alarm.WithKeyDetail()) : raised;
+        return ShowsKeys() ? Array.ConvertAll(raised, static alarm => alarm.WithKeyDetail()) : raised;
     }
 
     /// <inheritdoc/>

@@ -71,7 +71,7 @@ internal class NodeParts
         Alarms = new NodeAlarms(Router, () => Shard, OtherAlarms, log)
         {
             LogsKeys = settings.LoggedKeys != LoggedKeys.None,
-            ShowsKeys = !settings.HasLogins,
+            ShowsKeys = () => Access is null, // a node may get its first password while it runs
         };
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
         var keeper = new AccessKeeper(settings.Access, settings.Access?.Time ?? settings.Time, log)
