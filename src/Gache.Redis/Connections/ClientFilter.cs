@@ -1,3 +1,4 @@
+using System.Net;
 using Gache.Commands;
 using Gache.Primitives;
 
@@ -15,6 +16,8 @@ internal sealed class ClientFilter(long callerId = 0)
     private string? address;
     private string? localAddress;
     private string? user;
+    private string? name;
+    private string? host;
     private long leastAgeSeconds;
     private bool skipsCaller;
 
@@ -35,6 +38,7 @@ internal sealed class ClientFilter(long callerId = 0)
             user = ReadText(ref reader),
         };
         for (uint left = reader.ReadUInt32(); left > 0 && reader.IsValid; left--) (filter.ids ??= []).Add((long)reader.ReadUInt64());
+        if (reader.Remaining > 0) (filter.name, filter.host) = (ReadText(ref reader), ReadText(ref reader));
         return reader is { IsValid: true, Remaining: 0 } ? filter : null;
 
         static string? ReadText(ref ByteReader reader) => reader.ReadBoolean() ? reader.ReadText() : null;
@@ -47,23 +51,26 @@ internal sealed class ClientFilter(long callerId = 0)
         writer.WriteUInt64((ulong)callerId);
         writer.WriteBoolean(skipsCaller);
         writer.WriteUInt64((ulong)leastAgeSeconds);
-        foreach (string? text in (ReadOnlySpan<string?>)[type, address, localAddress, user])
-        {
-            writer.WriteBoolean(text is not null);
-            if (text is not null) writer.WriteText(text[..Math.Min(text.Length, LongestText)]);
-        }
-
+        WriteTexts(type, address, localAddress, user);
         writer.WriteUInt32((uint)(ids?.Count ?? 0));
         foreach (long id in ids ?? []) writer.WriteUInt64((ulong)id);
+        if ((name ?? host) is not null) WriteTexts(name, host); // an earlier version then finds no connection
         return writer.WrittenMemory;
+
+        void WriteTexts(params ReadOnlySpan<string?> texts)
+        {
+            foreach (string? text in texts)
+            {
+                writer.WriteBoolean(text is not null);
+                if (text is not null) writer.WriteText(text[..Math.Min(text.Length, LongestText)]);
+            }
+        }
     }
 
     /// <summary>Reads the arguments of CLIENT LIST. Returns the error, or null.</summary>
     public string? ReadList(in RespArgs args)
     {
-        if (args.Count == 2) return null;
-        if (args.Is(2, "TYPE"u8) && args.Count == 4) return ReadType(args.Text(3));
-        if (!args.Is(2, "ID"u8) || args.Count == 3) return CommandErrors.Syntax;
+        if (args.Count < 4 || !args.Is(2, "ID"u8)) return ReadConditions(args);
         ids = [];
         for (int i = 3; i < args.Count; i++)
         {
@@ -83,16 +90,14 @@ internal sealed class ClientFilter(long callerId = 0)
             return null;
         }
 
-        if (args.Count % 2 != 0) return CommandErrors.Syntax;
         skipsCaller = true;
-        for (int i = 2; i < args.Count; i += 2)
-            if (ReadCondition(args, i) is { } error) return error;
-
-        return null;
+        return ReadConditions(args);
     }
 
     /// <summary>Returns the connections in the order of their ids, without those that are about to close.</summary>
     public RedisSession[] Find(RedisHost server) => [.. server.Sessions.Values.Where(Matches).OrderBy(static one => one.Id)];
+
+    private static string? TextOf(IPAddress? ip) => (ip is { IsIPv4MappedToIPv6: true } ? ip.MapToIPv4() : ip)?.ToString();
 
     private bool Matches(RedisSession one) =>
         (!one.IsEnding || one.Connection.WaitsForClient)
@@ -102,7 +107,18 @@ internal sealed class ClientFilter(long callerId = 0)
         && (address is null || address == one.Details.Address)
         && (localAddress is null || localAddress == one.Details.LocalAddress)
         && (user is null || user == one.Login.User)
+        && (name is null || name == one.Details.Name)
+        && (host is null || host == TextOf(one.Details.Host))
         && one.Details.AgeSeconds >= leastAgeSeconds;
+
+    private string? ReadConditions(in RespArgs args)
+    {
+        if (args.Count % 2 != 0) return CommandErrors.Syntax;
+        for (int i = 2; i < args.Count; i += 2)
+            if (ReadCondition(args, i) is { } error) return error;
+
+        return null;
+    }
 
     private string? ReadCondition(in RespArgs args, int at)
     {
@@ -113,6 +129,8 @@ internal sealed class ClientFilter(long callerId = 0)
         else if (args.Is(at, "MAXAGE"u8) && isPositive) leastAgeSeconds = number;
         else if (args.Is(at, "ADDR"u8)) address = args.Text(at + 1);
         else if (args.Is(at, "LADDR"u8)) localAddress = args.Text(at + 1);
+        else if (args.Is(at, "IP"u8)) host = IPAddress.TryParse(args.Text(at + 1), out IPAddress? ip) ? TextOf(ip) : args.Text(at + 1);
+        else if (args.Is(at, "NAME"u8) && !args.Span(at + 1).IsEmpty) name = args.Text(at + 1);
         else if (args.Is(at, "USER"u8)) user = args.Text(at + 1); // a user that was removed may still have connections
         else if (args.Is(at, "SKIPME"u8) && (args.Is(at + 1, "YES"u8) || args.Is(at + 1, "NO"u8))) skipsCaller = args.Is(at + 1, "YES"u8);
         else return CommandErrors.Syntax;

@@ -68,13 +68,16 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
         long idleSeconds = (session.Host.NowMilliseconds - LastAt) / 1_000;
         (int used, int free) = session.Connection.Arriving;
         Subscriber? subscriber = session.Subscriber;
+        (long queuedBytes, long unsentBytes) = (session.Queue?.Bytes ?? 0, subscriber?.WaitingBytes ?? 0);
         return $"id={session.Id} addr={Address} laddr={LocalAddress} fd=0 name={Name} age={AgeSeconds} idle={idleSeconds} "
             + $"flags={Flags} "
             + $"db={session.Database} sub={subscriber?.CountOf(TopicKind.Channel) ?? 0} "
             + $"psub={subscriber?.CountOf(TopicKind.Pattern) ?? 0} ssub={subscriber?.CountOf(TopicKind.Shard) ?? 0} "
             + $"multi={session.Queue?.Calls.Count ?? -1} "
-            + $"watch={session.Watch.Count} qbuf={used} qbuf-free={free} argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 "
-            + $"tot-mem={used + free} events=r cmd={LastCommand?.ToLowerInvariant() ?? "NULL"} user={session.Login.User} "
+            + $"watch={session.Watch.Count} qbuf={used} qbuf-free={free} argv-mem=0 multi-mem={queuedBytes} rbs=0 rbp=0 obl=0 "
+            + $"oll={subscriber?.Waiting.Count ?? 0} omem={unsentBytes} tot-mem={used + free + queuedBytes + unsentBytes} "
+            + $"events={(session.Connection.WaitsForClient ? "rw" : "r")} "
+            + $"cmd={LastCommand?.ToLowerInvariant() ?? "NULL"} user={session.Login.User} "
             + $"redir={session.Tracking?.RedirectId ?? -1} "
             + $"resp={(session.Reply.IsVersion3 ? 3 : 2)} lib-name={Library} lib-ver={LibraryVersion}";
     }

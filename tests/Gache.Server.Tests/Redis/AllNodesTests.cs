@@ -27,6 +27,21 @@ public sealed class AllNodesTests
     }
 
     [Fact]
+    public async Task Clients_of_all_nodes_are_listed_and_disconnected_by_name_and_address()
+    {
+        await using PeerNodes nodes = await PeerNodes.StartAsync();
+        using RespClient here = await nodes.ConnectAsync(0), there = await nodes.ConnectAsync(1);
+        await there.AskLinesAsync("CLIENT SETNAME reports", "MULTI", "SET key value");
+
+        string listed = await here.AskLineAsync("CLIENT LIST IP 127.0.0.1 NAME reports");
+        Assert.Matches(@"^""id=\d+ [^\n]* name=reports [^\n]* multi-mem=[1-9][^\n]*\n""$", listed);
+        string[] replies =
+            await here.AskLinesAsync("CLIENT KILL NAME web", "CLIENT KILL IP 10.0.0.1", "CLIENT KILL IP ::ffff:127.0.0.1 name reports");
+        Assert.Equal([":0", ":0", ":1"], replies);
+        Assert.True(await there.IsClosedAsync());
+    }
+
+    [Fact]
     public async Task A_client_that_sees_a_cluster_means_only_its_node()
     {
         await using PeerNodes nodes = await PeerNodes.StartAsync(RedisMode.Cluster);
