@@ -46,10 +46,15 @@ internal sealed class TopText
                 [Cell(row, "meanMs"), Cell(row, "maxMs"), Cell(row, "perSecond"), Cell(row, "command")]),
             Table("largeKeys", ["SIZE", "ITEMS", "DB", "LARGE KEY"], static row =>
                 [Cell(row, "bytes"), ItemsOf(row), Cell(row, "db"), Cell(row, "key") + Note(Cell(row, "type"))]),
-            Table("prefixes", ["SIZE", "KEYS", "DB", "LARGE PREFIX"], static row =>
-                [Cell(row, "bytes"), Cell(row, "keys"), Cell(row, "db"), Cell(row, "prefix")]),
-            Table("clients", ["CALLS/S", "CONNS", "BLOCKED", "CLIENT"], static row =>
-                [Cell(row, "perSecond"), Cell(row, "connections"), Cell(row, "blocked"), ClientOf(row)]),
+            [
+                .. Table("prefixes", ["SIZE", "KEYS", "DB", "LARGE PREFIX"], static row =>
+                    [Cell(row, "bytes"), Cell(row, "keys"), Cell(row, "db"), Cell(row, "prefix")]),
+                .. report.TryGetProperty("otherBytes", out JsonElement other) && other.GetDouble() > 0
+                    ? [RowOf([Size(other.GetDouble()), "", "", "(other keys)"])]
+                    : Array.Empty<string>(),
+            ],
+            Table("clients", ["CALLS/S", "CONNS", "BLOCKED", "% TIME  CLIENT"], static row =>
+                [Cell(row, "perSecond"), Cell(row, "connections"), Cell(row, "blocked"), $"{Cell(row, "timePercent"),6}  {ClientOf(row)}"]),
             Table("slowLog", ["DAY", "UTC", "MS", "SLOW LOG"], static row =>
                 [Time(row, "MM-dd"), Time(row, "T"), Cell(row, "ms"), Join(row, "command", "arguments") + Note(Cell(row, "client"))]),
         ];
@@ -66,10 +71,9 @@ internal sealed class TopText
         double Sum(string table, string field) => Rows(table).Sum(row => row.GetProperty(field).GetDouble());
 
         string[] Table(string name, string[] heading, Func<JsonElement, string[]> cellsOf) =>
-        [
-            .. Rows(name).Select(cellsOf).DefaultIfEmpty(["", "", "", "(none)"]).Prepend(heading)
-                .Select(static cells => $"{cells[0],9} {cells[1],10} {cells[2],7}  {cells[3]}"),
-        ];
+            [.. Rows(name).Select(cellsOf).DefaultIfEmpty(["", "", "", "(none)"]).Prepend(heading).Select(RowOf)];
+
+        static string RowOf(string[] cells) => $"{cells[0],9} {cells[1],10} {cells[2],7}  {cells[3]}";
     }
 
     /// <summary>The answer as the node gave it.</summary>

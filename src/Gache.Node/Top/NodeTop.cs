@@ -19,8 +19,12 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(10);
 
     /// <summary>A sample is replaced at this age. A report adds the present one and the one before.</summary>
-    public static readonly TimeSpan Window = TimeSpan.FromSeconds(4);
+    public static readonly TimeSpan Window = TimeSpan.FromSeconds(2);
 
+    /// <summary>After this time without a report, sampling begins anew. The samples could show a load that has ended.</summary>
+    public static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan BetweenWalks = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan BetweenSlices = TimeSpan.FromMilliseconds(8);
 
     private readonly Lock gate = new();
@@ -69,9 +73,9 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
     {
         lock (gate)
         {
+            RequestSample? present = router.Time.GetElapsedTime(lastAsked) < LongestGap ? sample : null;
             lastAsked = router.Time.GetTimestamp();
-            RequestSample? present = sample;
-            if (present is null) _ = EndLaterAsync();
+            if (sample is null) _ = EndLaterAsync();
             if (present is null || router.Time.GetElapsedTime(present.Began) >= Window) (earlier, present) = (present, new(lastAsked));
             sample = present;
             if (led is null) sizes = null;
@@ -116,6 +120,6 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
             sizes = census;
         }
 
-        await Task.Delay(Window, router.Time).ConfigureAwait(false);
+        await Task.Delay(BetweenWalks, router.Time).ConfigureAwait(false);
     }
 }

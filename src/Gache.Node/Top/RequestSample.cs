@@ -23,7 +23,7 @@ internal sealed class RequestSample(long began)
     /// <summary>The failed requests by <see cref="ErrorLabel"/>.</summary>
     public HeavyHitters Errors { get; } = new();
 
-    /// <summary>The requests by <see cref="ClientLabel"/>.</summary>
+    /// <summary>The requests and their run time by <see cref="ClientLabel"/>.</summary>
     public HeavyHitters Clients { get; } = new();
 
     /// <summary>Counts the keys of a command that a script calls in a database.</summary>
@@ -36,12 +36,13 @@ internal sealed class RequestSample(long began)
     /// <param name="command">A short name that does not come from the client.</param>
     /// <param name="client">The client's label.</param>
     /// <param name="microseconds">The time until the answer.</param>
-    public void CountRequest(string command, byte[] client, long microseconds)
+    /// <param name="runMicroseconds">The part of it in which the request ran; 0 if that is not measured.</param>
+    public void CountRequest(string command, byte[] client, long microseconds, long runMicroseconds = 0)
     {
         Span<byte> name = stackalloc byte[command.Length];
         Encoding.ASCII.GetBytes(command, name);
         Commands.Add(name, new TopFigures(Requests: 1, Microseconds: microseconds, MaxMicroseconds: microseconds));
-        Clients.Add(client, new TopFigures(Requests: 1));
+        Clients.Add(client, new TopFigures(Requests: 1, Microseconds: runMicroseconds));
     }
 
     /// <summary>Counts an error of a request that <see cref="CountRequest"/> counts, too.</summary>

@@ -56,7 +56,7 @@ internal sealed class SizeCensus
         int end = key.Length - Databases.NameOf(key).Length;
         foreach (HeavyHitters table in prefixes)
         {
-            int length = key[end..].IndexOfAny((byte)':', (byte)'/') + 1;
+            int length = KeyPrefixes.LengthIn(key[end..]);
             if (length == 0) return;
             end += length;
             table.Add(key[..end], one);

@@ -32,13 +32,15 @@ internal static class TopJson
         WriteAll(json, "databases", report.Databases.OrderBy(static row => row.Name[0]), WriteDatabase);
         WriteAll(json, "hotKeys", report.HotKeys.Where(MayRead).Take(limit), WriteHotKey);
         WriteAll(json, "largeKeys", report.LargeKeys.Where(MayRead).Take(limit), WriteLargeKey);
-        WriteAll(json, "prefixes", report.Prefixes.Where(row => MayRead(row) && IsGroup(row, report.Prefixes)).Take(limit), WritePrefix);
+        TopRow[] prefixes = [.. report.Prefixes.Where(row => MayRead(row) && IsGroup(row, report.Prefixes)).Take(limit)];
+        WriteAll(json, "prefixes", prefixes, WritePrefix);
+        json.WriteNumber("otherBytes", BytesBeside(prefixes, report.Databases));
         WriteAll(json, "commands", report.Commands.OrderByDescending(MeanMilliseconds).Take(limit), WriteCommand);
         TopRow[] errors = seesAll ? report.Errors : TopRow.Heaviest(report.Errors.Select(WithoutText));
         WriteRate(json, "errorsPerSecond", errors.Sum(static row => row.Figures.Requests));
         WriteAll(json, "errors", errors.Take(limit), (writer, row) => WriteError(writer, row, report.Commands));
         WriteAll(json, "slowLog", report.SlowLog.Take(limit).Select(call => seesAll ? call : call with { Arguments = [] }), WriteSlowCall);
-        WriteAll(json, "clients", report.Clients.Take(limit).OrderByDescending(static row => row.Figures.Requests), WriteClient);
+        WriteAll(json, "clients", report.Clients.Take(limit), WriteClient);
 
         // Rights are given for prefixes. So the right to a name is also that to all keys that begin with it.
         bool MayRead(TopRow row) => grant.For(Rights.Read, Databases.NameOf(row.Name)) is not null;
@@ -47,6 +49,14 @@ internal static class TopJson
     /// <summary>Returns false for a prefix of a single key, and for one whose keys all have a longer prefix.</summary>
     private static bool IsGroup(TopRow prefix, TopRow[] all) => prefix.Figures.Count > 1 && !all.Any(other =>
         other.Name.Length > prefix.Name.Length && other.Figures.Count >= prefix.Figures.Count && other.Name.StartsWith(prefix.Name));
+
+    /// <summary>Returns the memory of the keys that have none of these prefixes. One prefix may begin with another.</summary>
+    private static long BytesBeside(TopRow[] prefixes, TopRow[] databases)
+    {
+        long explained = prefixes.Where(row => !prefixes.Any(other => other != row && row.Name.StartsWith(other.Name)))
+            .Sum(static row => row.Figures.Bytes);
+        return Math.Max(0, databases.Sum(static row => row.Figures.Bytes) - explained);
+    }
 
     private static double MeanMilliseconds(TopRow row) => row.Figures.Microseconds / Math.Max(row.Figures.Requests, 0.001) / 1_000;
 
@@ -133,6 +143,7 @@ internal static class TopJson
         foreach ((string name, string text) in PartsOfClient.Zip(ClientLabel.Parse(row.Name))) json.WriteString(name, text);
         json.WriteNumber("connections", row.Figures.Count);
         json.WriteNumber("blocked", row.Figures.Blocked);
+        WriteRate(json, "timePercent", row.Figures.Microseconds / 10_000);
         WriteRate(json, "perSecond", row.Figures.Requests);
     }
 

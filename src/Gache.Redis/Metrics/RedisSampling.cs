@@ -33,7 +33,7 @@ internal static class RedisSampling
         RequestSample sample, RedisSession session, RedisCommand? command, in RespArgs args, RespError? error, long took)
     {
         string name = command?.Name ?? MissingCommands.FindInRedis(error?.Command?.ToUpperInvariant() ?? "") ?? "other";
-        sample.CountRequest(name, LabelOf(session), took);
+        sample.CountRequest(name, LabelOf(session), took, session.RunMicroseconds);
         if (error is { Code: not ("MOVED" or "ASK") }) sample.CountError(ErrorLabel.Of(name, error));
         bool isTurnedAway = error is { Code: "MOVED" or "NOAUTH" or "NOPERM" };
         if (command is not null && session.Queue is null && !isTurnedAway) sample.CountKeys(session.Database, command, args);

@@ -61,9 +61,12 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     public string DescribePrefixes()
     {
         if (prefixes is { } last && state.Since(last.Tick) < EstimateEveryTicks) return last.Text;
-        string list = string.Join(", ", LargestPrefixes.Estimate(store)
-            .Select(static one => FormattableString.Invariant($"{one.Prefix} (about {100 * one.Share:F0} %)")));
-        prefixes = (state.NowTick, list.Length == 0 ? "" : $"The largest key prefixes are {list}");
+        IReadOnlyList<(string Prefix, double Share)> largest = LargestPrefixes.Estimate(store);
+        string list = string.Join(", ", largest.Select(static one => $"{one.Prefix} (about {Percent(one.Share)})"));
+        string others = Percent(Math.Max(0, 1 - largest.Sum(static one => one.Share)));
+        prefixes = (state.NowTick, list.Length == 0 ? "" : $"The largest key prefixes are {list}. Other keys have about {others}");
         return prefixes.Value.Text;
+
+        static string Percent(double share) => FormattableString.Invariant($"{100 * share:F0} %");
     }
 }

@@ -346,6 +346,8 @@ export default {
   "column.client": "Client",
   "column.open": "Open",
   "column.blocked": "Blocked",
+  "column.time": "Run time",
+  "top.other": "Under no listed prefix",
   "column.when": "When",
   "column.took": "Took",
 

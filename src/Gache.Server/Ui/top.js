@@ -78,9 +78,9 @@ const tables = {
   commands: [['command', 'calls', 'mean', 'max'], row => row.meanMs, row => [row.command, rate(row.perSecond), time(row.meanMs), time(row.maxMs)]],
   largeKeys: [['key', 'size'], row => row.bytes, row => [[keyLink(row), note(row.type && summaryOf(row))], bytes(row.bytes)]],
   prefixes: [['prefix', 'keys', 'size'], row => row.bytes, row => [prefixLink(row), number(row.keys), bytes(row.bytes)]],
-  clients: [['client', 'open', 'blocked', 'calls'], row => row.perSecond, row => [
+  clients: [['client', 'open', 'blocked', 'calls', 'time'], row => (row.timePercent ?? 0) * 10_000 + row.perSecond, row => [
     [visible(`${row.host} ${row.name}`.trim()), note([row.user !== 'default' && row.user, t(`protocol.${row.protocol}`), row.library].filter(Boolean).join(' · '))],
-    number(row.connections), number(row.blocked), rate(row.perSecond)]],
+    number(row.connections), number(row.blocked), rate(row.perSecond), `${rate(row.timePercent ?? 0)} %`]],
   slowLog: [['command', 'when', 'took'], row => row.ms, row => [[row.command, ' ', el('bdi', null, nameOf(idOf(row.arguments))), note(row.client)], when(row.time), time(row.ms)]],
 };
 
@@ -107,6 +107,7 @@ export function drawTop() {
       total('requests', rate(sum(report.nodes, 'perSecond'))), total('column.errors', rate(report.errorsPerSecond ?? 0)),
       total('top.connections', number(sum(report.nodes, 'connections'))),
       total('keys', `${number(sum(report.databases, 'keys'))} · ${bytes(sum(report.databases, 'bytes'))}`),
+      report.otherBytes > 0 && total('top.other', bytes(report.otherBytes)),
       report.coldBytes > 0 && total('cold', bytes(report.coldBytes)),
       el('span', null, t('top.window', { n: report.nodes.length, seconds: report.seconds })),
       el('span', { class: 'modes' },

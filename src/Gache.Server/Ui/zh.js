@@ -333,6 +333,8 @@ export default {
   "column.client": "客户端",
   "column.open": "连接数",
   "column.blocked": "阻塞中",
+  "column.time": "执行时间占比",
+  "top.other": "不属于所列前缀",
   "column.when": "时间",
   "column.took": "耗时",
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Store.Blocks;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Backlogs;
@@ -16,7 +17,7 @@ public static class LargestPrefixes
     private const double LeastShare = 0.05;
 
     /// <summary>Returns up to three prefixes as <c>--overflow</c> takes them, each with its share from 0 to 1, the largest first.</summary>
-    /// <remarks>A prefix ends with the key's first colon or slash. It also ends before a byte that is not safe in a log line.</remarks>
+    /// <remarks>A key without a <see cref="KeyPrefixes">prefix</see> counts by its name. Both end before an unsafe byte.</remarks>
     public static IReadOnlyList<(string Prefix, double Share)> Estimate(KeyValueStore store)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -79,12 +80,8 @@ public static class LargestPrefixes
         int database = Databases.Of(key);
         if (database == Databases.None) return "";
         ReadOnlySpan<byte> name = Databases.NameOf(key);
-        int length = 0;
-        while (length < Math.Min(name.Length, MaxPrefixBytes) && (char)name[length] is > ' ' and <= '~' and not (',' or '*' or '?'))
-        {
-            if (name[length++] is (byte)':' or (byte)'/') break;
-        }
-
+        int length = 0, most = Math.Min(MaxPrefixBytes, KeyPrefixes.LengthIn(name) is > 0 and var first ? first : name.Length);
+        while (length < most && (char)name[length] is > ' ' and <= '~' and not (',' or '*' or '?')) length++;
         string prefix = Encoding.ASCII.GetString(name[..length]);
         return database == 0 ? prefix : FormattableString.Invariant($"db{database}/{prefix}");
     }

@@ -70,6 +70,32 @@ public sealed class SamplingTests
     }
 
     [Fact]
+    public void A_report_after_a_pause_does_not_show_the_load_before_it()
+    {
+        var clock = new TimerClock();
+        var top = new NodeTop("here", new Router(clock, Router.ToThreadPool, TimeSpan.FromSeconds(1)), static () => null);
+        top.Report();
+        top.Sample!.CountKey(0, "key"u8.ToArray(), isWrite: false);
+
+        clock.Now += TimeSpan.FromSeconds(5);
+
+        Assert.Empty(top.Report().HotKeys);
+        Assert.Single(clock.Timers);
+    }
+
+    [Theory]
+    [InlineData("celery-task-meta-5b1c9e0a-77aa-4c3e-9d21-0c8f1e2d3b4a", "celery-task-meta-")]
+    [InlineData("laravel_cache_front_page", "laravel_cache_")]
+    [InlineData("laravel_database_queues:default", "laravel_database_queues:")]
+    [InlineData("app.sessions.17", "app.sessions.")]
+    [InlineData("user_17:profile", "user_")]
+    [InlineData("shop2.v2/cart", "shop2.v2/")]
+    [InlineData("my_queue", "")]
+    [InlineData("", "")]
+    public void A_prefix_ends_at_a_colon_or_slash_or_before_an_id(string name, string prefix) =>
+        Assert.Equal(prefix, name[..KeyPrefixes.LengthIn(Encoding.ASCII.GetBytes(name))]);
+
+    [Fact]
     public void The_sizes_of_a_deposed_leader_do_not_count()
     {
         TopReport sum = TopReport.Sum([Leader("a", 1, 100), Leader("a", 2, 10), Leader("b", 1, 1)]);

@@ -98,6 +98,8 @@ public sealed class TopTests
             Assert.Equal($":{row.GetProperty("bytes")}", await redis.AskLineAsync($"MEMORY USAGE {row.GetProperty("key")}"));
         Assert.Equal(["app: 4", "app:secret: 2", "app:ann: 2"], Rows(all, "prefixes", "prefix", "keys"));
         Assert.Equal(["2 4"], Rows(all, "databases", "db", "keys"));
+        long secretBytes = all.GetProperty("prefixes")[1].GetProperty("bytes").GetInt64();
+        Assert.Equal((0, secretBytes), (all.GetProperty("otherBytes").GetInt64(), some.GetProperty("otherBytes").GetInt64()));
         Assert.Equal(["secret"], Rows(all, "slowLog", "arguments"));
         Assert.Contains("app:secret:text", Rows(all, "hotKeys", "key"));
         Assert.Equal(["app:ann:"], Rows(some, "prefixes", "prefix"));
@@ -139,6 +141,39 @@ public sealed class TopTests
         Assert.Contains("http", Rows(top, "clients", "protocol"));
         Assert.Equal(["GET"], Rows(top, "commands", "command"));
         Assert.Equal("""["n2:1","n3:1"]""", top.GetProperty("missing").GetRawText());
+    }
+
+    [Fact]
+    public async Task The_client_that_takes_the_time_comes_before_one_with_more_calls()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient web = await RespClient.OpenAsync(node.EndPoint), reports = await RespClient.OpenAsync(node.EndPoint);
+        await web.AskLineAsync("CLIENT SETNAME web");
+        await reports.AskLineAsync("CLIENT SETNAME reports");
+        JsonElement top = default;
+
+        await Polling.UntilAsync(async () =>
+        {
+            await web.AskLinesAsync("GET a", "GET b", "GET c");
+            await reports.AskAsync("EVAL", "local n = 0 for i = 1, 500000 do n = n + i end return 1", "0");
+            top = JsonElement.Parse((await node.AskAsync("GET", "/top")).Body);
+            return Rows(top, "commands", "command") is var commands && commands.Contains("GET") && commands.Contains("EVAL");
+        });
+
+        Assert.Equal("reports", Rows(top, "clients", "name")[0]);
+        Assert.True(top.GetProperty("clients")[0].GetProperty("timePercent").GetDouble() > 0);
+    }
+
+    [Fact]
+    public async Task Alarms_stop_naming_keys_when_the_node_gets_its_first_password()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient redis = await RespClient.OpenAsync(node.EndPoint);
+        Assert.True(node.Host.Parts.Alarms.ShowsKeys());
+
+        Assert.Equal("OK", await redis.AskLineAsync("ACL SETUSER default resetpass >password-of-the-test"));
+
+        Assert.False(node.Host.Parts.Alarms.ShowsKeys());
     }
 
     [Fact]

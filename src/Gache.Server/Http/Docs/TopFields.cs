@@ -33,7 +33,8 @@ internal static class TopFields
         Table("hotKeys", "the keys that are used most", Database, Key, new("readsPerSecond", Real, "reads per second"),
             new("writesPerSecond", Real, "write requests per second")),
         Table("largeKeys", "the largest keys", [Database, Key, .. CollectionFields.Size, Bytes]),
-        Table("prefixes", "the largest prefixes", Database, new("prefix", Text, "the key prefix, which ends at ':' or '/'"), Keys, Bytes),
+        Table("prefixes", "the largest prefixes", Database, new("prefix", Text, "the key prefix"), Keys, Bytes),
+        new("otherBytes", "integer", "the memory used by the keys that have none of these prefixes, in bytes"),
         Table("commands", "the commands, slowest first", Command, Rate, new("meanMs", Real, "the mean response time"),
             new("maxMs", Real, "the longest response time")),
         new("errorsPerSecond", Real, "failed requests per second"),
@@ -46,10 +47,12 @@ internal static class TopFields
             new("ms", Real, "the command's duration"), Command,
             new("arguments", Text, "the beginning of the arguments; empty unless allKeys is true"),
             new("client", "string", "the client's address and name")),
-        Table("clients", "connections, grouped by client", new("protocol", "string", "redis or http"), new("host", "string", "the address"),
+        Table("clients", "connections, grouped by client, the busiest first",
+            new("protocol", "string", "redis or http"), new("host", "string", "the address"),
             new("user", "string", "the login"), new("name", "string", "from CLIENT SETNAME"),
             new("library", "string", "from CLIENT SETINFO or User-Agent"), Connections,
-            new("blocked", "integer", "the number of connections that are waiting in a blocking command"), Rate));
+            new("blocked", "integer", "the number of connections that are waiting in a blocking command"), Rate,
+            new("timePercent", Real, "the run time of the client's Redis commands, as a percentage of one shard's time")));
 
     private static Field Table(string name, string words, params Field[] columns) =>
         new(name, "array", words) { IsRequired = true, Item = new("", "object", "a row") { Fields = columns } };
