@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli;
 

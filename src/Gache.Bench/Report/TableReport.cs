@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Bench.Measure;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 using HdrHistogram;
 using Spectre.Console;
 

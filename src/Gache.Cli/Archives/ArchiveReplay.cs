@@ -1,6 +1,6 @@
 using Gache.Cli.Backups;
 using Gache.Cli.Past;
-using Gache.Cli.Transfer.Files;
+using Gache.Primitives.Files;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Objects;
 using Gache.Replication.Archives.Reading;

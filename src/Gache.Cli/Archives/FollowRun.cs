@@ -3,7 +3,7 @@ using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
-using Gache.Cli.Terminals;
+using Gache.Primitives;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Following;
 using Gache.Replication.Archives.Objects;

@@ -1,5 +1,6 @@
 using Gache.Cli.Backups;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Following;
 using Gache.Replication.Archives.Reading;

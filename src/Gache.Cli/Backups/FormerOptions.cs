@@ -1,5 +1,5 @@
-using Gache.Cli.Terminals;
 using Gache.Lifecycle;
+using Gache.Primitives;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Help;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.Text;
 using Gache.Cli.CommandLine;
+using Gache.Primitives;
 using Gache.Server.Options;
 
 namespace Gache.Cli.Help;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Locking;
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Gache.Cli.Terminals;
 using Gache.Client;
+using Gache.Primitives;
 
 namespace Gache.Cli.Locking;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Playground;
 

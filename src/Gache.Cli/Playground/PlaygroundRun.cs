@@ -1,5 +1,6 @@
 using Gache.Cli.Keys;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 
 namespace Gache.Cli.Playground;

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Gache.Primitives;
 
 namespace Gache.Cli.StandIn;
 

@@ -99,7 +99,7 @@ internal static class DumpLoader
     private static bool Import(string file, string socket)
     {
         var terminal = new Terminal(TextReader.Null, Console.Error, Console.Error, IsScreen: false, CanAsk: false, HasColour: false);
-        using var report = new TransferReport(terminal, TimeProvider.System, TransferMode.Copy);
+        using var report = new TransferReport(TransferOptions.ShowOn(terminal), TimeProvider.System, TransferMode.Copy);
         try
         {
             report.Tell($"loading {file}");

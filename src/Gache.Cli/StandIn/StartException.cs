@@ -1,4 +1,4 @@
-using Gache.Cli.Terminals;
+using Gache.Primitives;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.StandIn;

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Gache.Primitives;
 using Gache.Primitives.Files;
 using Microsoft.Win32.SafeHandles;
 

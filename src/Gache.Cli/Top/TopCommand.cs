@@ -4,6 +4,7 @@ using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
 using Gache.Node.Json;
 using Gache.Node.Top;
+using Gache.Primitives;
 using Spectre.Console;
 
 namespace Gache.Cli.Top;

@@ -3,10 +3,10 @@ using System.Text;
 using System.Text.Json;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
-using Gache.Cli.Terminals;
 using Gache.Cli.Values;
 using Gache.Commands.Types;
 using Gache.Node.Json;
+using Gache.Primitives;
 using Gache.Store;
 using Spectre.Console;
 

@@ -3,6 +3,7 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Primitives;
 using Gache.Primitives.Files;
 
 namespace Gache.Cli.Transfer;

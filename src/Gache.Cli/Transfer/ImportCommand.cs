@@ -10,6 +10,8 @@ using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Follow;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Primitives;
+using Gache.Primitives.Files;
 using Gache.Replication.Archives;
 using Gache.Replication.Overflow;
 using Gache.Server.Hosting;

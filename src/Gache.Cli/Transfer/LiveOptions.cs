@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Model;
+using Gache.Primitives;
 
 namespace Gache.Cli.Transfer;
 

@@ -48,6 +48,13 @@ internal sealed class TransferOptions
         return $"{typed.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}; see --help";
     }
 
+    /// <summary>Returns what a report needs of a terminal.</summary>
+    public static ReportTerminal ShowOn(Terminal terminal) => new(terminal.Output, terminal.Errors, terminal.Refuse)
+    {
+        IsScreen = terminal.IsScreen,
+        WriteJson = terminal.IsJson ? terminal.WriteJson : null,
+    };
+
     /// <summary>Runs a transfer on a thread of its own, writes its summary, and returns the exit code.</summary>
     /// <param name="parse">The command line.</param>
     /// <param name="terminal">Gets the summary as its output.</param>
@@ -65,7 +72,7 @@ internal sealed class TransferOptions
             : parse.GetValue(verify) ? TransferMode.Verify
             : parse.GetValue(dryRun) ? TransferMode.DryRun
             : TransferMode.Copy;
-        using var report = new TransferReport(terminal, clock, mode) { AllowsIncomplete = parse.GetValue(allowIncomplete) };
+        using var report = new TransferReport(ShowOn(terminal), clock, mode) { AllowsIncomplete = parse.GetValue(allowIncomplete) };
         try
         {
             string? password = Environment.GetEnvironmentVariable(RedisUrl.PasswordVariable);

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Model;
 using Gache.Node.Json;
+using Gache.Primitives;
 
 namespace Gache.Cli.Transfer;
 
@@ -34,6 +34,19 @@ internal enum KeyOutcome
     Failed,
 }
 
+/// <summary>The place where a <see cref="TransferReport"/> is shown.</summary>
+/// <param name="Output">Gets the summary.</param>
+/// <param name="Errors">Gets progress and problems.</param>
+/// <param name="Refuse">Shows why a transfer has ended early. It gets the exit code and the reason, and returns the code.</param>
+internal sealed record ReportTerminal(TextWriter Output, TextWriter Errors, Func<int, string, int> Refuse)
+{
+    /// <summary>True if progress can be redrawn in place.</summary>
+    public bool IsScreen { get; init; }
+
+    /// <summary>Writes one line with a JSON object that has the given fields; null if the user wants text.</summary>
+    public Action<Action<Utf8JsonWriter>>? WriteJson { get; init; }
+}
+
 /// <summary>Counts the keys, and shows progress, problems and the summary. It is thread-safe.</summary>
 internal sealed class TransferReport : IDisposable
 {
@@ -47,7 +60,7 @@ internal sealed class TransferReport : IDisposable
     private readonly List<(KeyOutcome Outcome, SourceKey? Key, long Line, string Reason)> problems = [];
     private readonly List<string> warnings = [];
     private readonly List<(string Name, string Title, string[] Lines)> sections = [];
-    private readonly Terminal terminal;
+    private readonly ReportTerminal terminal;
     private readonly TimeProvider clock;
     private readonly TransferMode mode;
     private readonly ITimer timer;
@@ -56,7 +69,7 @@ internal sealed class TransferReport : IDisposable
     private bool hasEnded;
 
     /// <summary>Starts to show progress on stderr: in place on a screen, and else as a line every ten seconds.</summary>
-    public TransferReport(Terminal terminal, TimeProvider clock, TransferMode mode)
+    public TransferReport(ReportTerminal terminal, TimeProvider clock, TransferMode mode)
     {
         (this.terminal, this.clock, this.mode, began) = (terminal, clock, mode, clock.GetTimestamp());
         timer = clock.CreateTimer(_ => ShowProgress(), null, Period, Period);
@@ -146,7 +159,7 @@ internal sealed class TransferReport : IDisposable
             hasEnded = true;
             ClearProgress();
             if (users.Count > 0) WriteUsers();
-            else if (terminal.IsJson) terminal.WriteJson(json => WriteSummary(json, stop));
+            else if (terminal.WriteJson is { } writeJson) writeJson(json => WriteSummary(json, stop));
             else if (stop is null || counts.Any(static count => count > 0)) terminal.Output.WriteLine(ToText(stop is not null));
         }
 
@@ -261,7 +274,7 @@ internal sealed class TransferReport : IDisposable
 
     private void WriteUsers()
     {
-        if (!terminal.IsJson)
+        if (terminal.WriteJson is null)
         {
             foreach ((string name, string outcome, _) in users) terminal.Output.WriteLine(Printable.Line($"{name}: {outcome}"));
             return;

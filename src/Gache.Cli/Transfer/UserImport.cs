@@ -2,6 +2,7 @@ using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Commands.Acl;
 using Gache.Node.Access;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 
 namespace Gache.Cli.Transfer;

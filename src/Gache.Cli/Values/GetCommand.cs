@@ -4,6 +4,7 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
 using Gache.Client;
+using Gache.Primitives;
 using Gache.Store;
 
 namespace Gache.Cli.Values;

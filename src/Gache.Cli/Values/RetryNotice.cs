@@ -1,5 +1,6 @@
 using Gache.Cli.Terminals;
 using Gache.Client;
+using Gache.Primitives;
 
 namespace Gache.Cli.Values;
 

@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Client;
+using Gache.Primitives;
 
 namespace Gache.Cli.Values;
 

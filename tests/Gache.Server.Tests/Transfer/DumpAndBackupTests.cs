@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using System.Text;
-using Gache.Cli.Terminals;
 using Gache.Cli.Transfer;
 using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Model;
@@ -157,7 +156,7 @@ public sealed class DumpAndBackupTests
     [Fact]
     public void A_key_that_a_scan_repeats_is_in_the_file_once()
     {
-        var terminal = new Terminal(TextReader.Null, TextWriter.Null, TextWriter.Null, IsScreen: false, CanAsk: false, HasColour: false);
+        var terminal = new ReportTerminal(TextWriter.Null, TextWriter.Null, static (code, _) => code);
         using var report = new TransferReport(terminal, TimeProvider.System, TransferMode.Export);
         using var file = new MemoryStream();
         SourceKey key = new(0, "{t}a"u8.ToArray(), ValueKind.String, null, [new(KeyItemKind.Plain, "v"u8.ToArray())]);

@@ -1,11 +1,9 @@
 using System.Runtime.CompilerServices;
 using Amazon.S3.Model;
 using Gache.Cli.Backups;
-using Gache.Cli.Terminals;
 using Gache.Primitives;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Objects;
-using Gache.Server.Hosting;
 
 namespace Gache.Cli.Archives.Stores;
 
@@ -47,7 +45,7 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
 
         bool isAddress = text.Contains("://", StringComparison.Ordinal) || text.StartsWith("s3:", StringComparison.OrdinalIgnoreCase);
         return !isAddress ? null : throw new BackupFailedException(
-            ServerExitCode.Usage,
+            ToolExitCode.Usage,
             "the address of a bucket must have the form s3://BUCKET/PATH. For a server other than Amazon's, set AWS_ENDPOINT_URL");
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Past;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Backups.Restores;
 

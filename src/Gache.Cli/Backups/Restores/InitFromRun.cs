@@ -1,11 +1,11 @@
 using System.Globalization;
 using Gache.Cli.Operate.Api;
-using Gache.Cli.Transfer.Files;
 using Gache.Lifecycle;
 using Gache.Lifecycle.Recovery;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Primitives;
+using Gache.Primitives.Files;
 using Gache.Replication.Archives;
 using Gache.Replication.Overflow;
 using Gache.Replication.Past;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Text;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
-using Gache.Cli.Terminals;
 using Gache.Lifecycle.Bootstrap;
 using Gache.Log.Files;
 using Gache.Primitives;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Backups.Restores;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Act;
 

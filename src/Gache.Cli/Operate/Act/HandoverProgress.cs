@@ -2,6 +2,7 @@ using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.Balance;
 using Gache.Cli.Operate.View;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Act;
 

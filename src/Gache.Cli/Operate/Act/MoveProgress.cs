@@ -1,6 +1,7 @@
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 using Spectre.Console;
 
 namespace Gache.Cli.Operate.Act;

@@ -1,5 +1,6 @@
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Act;
 

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Gache.Cli.CommandLine;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Api;
 

@@ -5,6 +5,7 @@ using System.Text.Json;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 

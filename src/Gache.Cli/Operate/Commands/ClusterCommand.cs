@@ -5,6 +5,7 @@ using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
 using Gache.Cli.Recovery;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Commands;
 

@@ -3,6 +3,7 @@ using Gache.Cli.Backups.Restores;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Commands;
 

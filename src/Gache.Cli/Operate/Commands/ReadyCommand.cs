@@ -3,6 +3,7 @@ using System.Text;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
 using Gache.Server.Options;
 
 namespace Gache.Cli.Operate.Commands;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Gache.Cli.Operate.Api;
-using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.View;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.Commands;
-using Gache.Cli.Terminals;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;

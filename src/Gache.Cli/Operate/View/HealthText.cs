@@ -1,7 +1,7 @@
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.Commands;
-using Gache.Cli.Terminals;
 using Gache.Node.Alarms;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.View;
 

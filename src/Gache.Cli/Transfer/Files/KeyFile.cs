@@ -1,6 +1,8 @@
 using Gache.Cli.Transfer.Files.AppendOnly;
 using Gache.Cli.Transfer.Indexes;
 using Gache.Cli.Transfer.Model;
+using Gache.Primitives;
+using Gache.Primitives.Files;
 using Gache.Rdb;
 using Gache.Search;
 using Gache.Store;

@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using Gache.Cli.Transfer.Model;
+using Gache.Primitives.Files;
 using Gache.Rdb;
 using Gache.Store;
 

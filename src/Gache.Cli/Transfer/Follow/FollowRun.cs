@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using Gache.Cli.Operate.View;
 using Gache.Cli.Transfer.Indexes;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Commands;
+using Gache.Primitives;
 
 namespace Gache.Cli.Transfer.Follow;
 
@@ -175,7 +175,7 @@ internal sealed class FollowRun : IDisposable
         long bytes = primaries.Sum(static one => Math.Max(0, one.Head.Offset - one.Position!.Offset));
         long oldest = primaries.Min(static one => one.DateOf(one.Position! with { Offset = one.Position.Offset + 1 }));
         long seconds = (clock.GetUtcNow().ToUnixTimeMilliseconds() - oldest) / 1_000;
-        string size = ClusterText.Size((ulong)bytes);
+        string size = ByteSize.Describe(bytes);
         return string.Create(CultureInfo.InvariantCulture, $"{writer.Changes:N0} changes applied, behind by {size} and {seconds} s");
     }
 

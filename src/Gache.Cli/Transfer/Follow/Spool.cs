@@ -1,5 +1,5 @@
-using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Model;
+using Gache.Primitives.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace Gache.Cli.Transfer.Follow;

@@ -1,9 +1,9 @@
 using System.Text;
-using Gache.Cli.Operate.View;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Store;
 
@@ -108,8 +108,8 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         long value = InMebibytes(Math.Min(largestValueBytes, StoreLimits.MaxValueBytes));
         long beside = limit >= 4_096 ? 2_048 : value > 4 ? 640 : value > 1 ? 320 : 200;
         long? present = target.Run(new RespCommand(null, "CONFIG", "GET", "maxmemory"))["maxmemory"].ParseNumber();
-        yield return $"--max-memory {limit}MiB or more, for about {ClusterText.Size((ulong)storeBytes)} of keys in one shard"
-            + (present > 0 ? $"; the node has {ClusterText.Size((ulong)present)}" : "");
+        yield return $"--max-memory {limit}MiB or more, for about {ByteSize.Describe(storeBytes)} of keys in one shard"
+            + (present > 0 ? $"; the node has {ByteSize.Describe(present)}" : "");
         yield return $"{(limit * 5 / 4) + beside} MiB of memory or more for each process";
         if (value > 1) yield return $"--max-value {value}MiB or more, because the largest value has {largestValueBytes} bytes";
     }

@@ -1,7 +1,7 @@
-namespace Gache.Cli;
+namespace Gache.Primitives;
 
 /// <summary>The exit codes of the tool. Scripts rely on these numbers.</summary>
-internal static class ToolExitCode
+public static class ToolExitCode
 {
     /// <summary>The request was carried out, or explained because of <c>--dry-run</c>.</summary>
     public const int Done = 0;

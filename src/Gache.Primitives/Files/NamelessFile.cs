@@ -1,9 +1,9 @@
 using Microsoft.Win32.SafeHandles;
 
-namespace Gache.Cli.Transfer.Files;
+namespace Gache.Primitives.Files;
 
 /// <summary>Creates temporary files that vanish with the process, however it ends.</summary>
-internal static class NamelessFile
+public static class NamelessFile
 {
     /// <summary>Returns an empty file in the folder that <c>TMPDIR</c> names.</summary>
     public static SafeFileHandle Create()

@@ -1,7 +1,7 @@
-namespace Gache.Cli.Terminals;
+namespace Gache.Primitives;
 
 /// <summary>Makes text from elsewhere safe for a terminal.</summary>
-internal static class Printable
+public static class Printable
 {
     /// <summary>Returns the text as one line without control characters. Text from a node must not control the user's terminal.</summary>
     public static string Line(string text) => text.Any(char.IsControl)
