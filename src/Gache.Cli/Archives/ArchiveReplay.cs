@@ -16,7 +16,7 @@ namespace Gache.Cli.Archives;
 /// <param name="clock">The clock and the zone of the user.</param>
 /// <param name="tell">Shows a line.</param>
 /// <param name="showProgress">Gets the progress, very often.</param>
-internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<string> tell, Action<string> showProgress)
+internal sealed class ArchiveReplay(ClusterArchive archive, TimeProvider clock, Action<string> tell, Action<string> showProgress)
 {
     private readonly HashSet<ObjectName> lost = [];
 

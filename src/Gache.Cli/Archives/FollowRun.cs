@@ -132,21 +132,21 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
 
     private async Task<Archiver> OpenArchiveAsync(IObjectStore store, FollowedCluster cluster, CancellationToken stop)
     {
-        var own = Archive.Of(store, cluster.Id, time);
+        var own = ClusterArchive.Of(store, cluster.Id, time);
         var parts = new ArchiverParts(cluster, own, keep, time, Random.Shared, Tell) { Address = TrackedAddressOf(store) };
         while (true)
         {
             try
             {
-                IReadOnlyList<Archive> all = await Archive.FindAllAsync(store, time, stop).ConfigureAwait(false);
+                IReadOnlyList<ClusterArchive> all = await ClusterArchive.FindAllAsync(store, time, stop).ConfigureAwait(false);
                 if (all is [{ IsRoot: true } one])
                     throw new BackupFailedException(
                         ServerExitCode.Usage,
                         $"{one.Address} is a cluster's subdirectory inside an archive. Give the parent directory instead");
-                Archive[] others = [.. all.Where(other => other.Address != own.Address)];
+                ClusterArchive[] others = [.. all.Where(other => other.Address != own.Address)];
                 Archiver archiver = await Archiver.OpenAsync(parts with { Others = others }, stop).ConfigureAwait(false);
                 Tell($"copying the cluster to {own.Address}, with a retention of {Retention.Name(archiver.Retention.Time)}");
-                foreach (Archive other in archiver.Whole is null ? others : [])
+                foreach (ClusterArchive other in archiver.Whole is null ? others : [])
                 {
                     Tell($"warning: the archive {other.Address} belongs to another cluster, and is kept until you delete it. "
                         + "This is normal after a restore. But if your nodes have lost their data, restore from that archive");

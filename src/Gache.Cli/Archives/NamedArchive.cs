@@ -11,7 +11,7 @@ namespace Gache.Cli.Archives;
 
 /// <summary>The archive that a user has named. It may hold several clusters.</summary>
 /// <param name="Clusters">The part of each cluster. There is at least one.</param>
-internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
+internal sealed record NamedArchive(IReadOnlyList<ClusterArchive> Clusters)
 {
     /// <summary>Returns the bucket or the folder of an address.</summary>
     /// <exception cref="BackupFailedException">It is neither.</exception>
@@ -42,7 +42,7 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
         IObjectStore store = StoreAt(address, tell);
         try
         {
-            IReadOnlyList<Archive> found = await Archive.FindAllAsync(store, TimeProvider.System, stop).ConfigureAwait(false);
+            IReadOnlyList<ClusterArchive> found = await ClusterArchive.FindAllAsync(store, TimeProvider.System, stop).ConfigureAwait(false);
             return found is [] ? null : new NamedArchive(found);
         }
         catch (ArchiveException denial) when (denial.Fault == ArchiveFault.Refused && store is S3Store)
@@ -67,17 +67,17 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
     public async Task<(Stream Backup, ClusterSettings Settings)> ReplayAsync(
         TypedMoment? moment, TimeProvider clock, Action<string> tell, Action<string> showProgress, CancellationToken stop)
     {
-        (Archive archive, Mark? newest, Mark? whole) = await ChooseAsync(tell, stop).ConfigureAwait(false);
+        (ClusterArchive archive, Mark? newest, Mark? whole) = await ChooseAsync(tell, stop).ConfigureAwait(false);
         var replay = new ArchiveReplay(archive, clock, tell, showProgress);
         return await (moment is null ? replay.OfLatestAsync(newest, whole, stop) : replay.OfMomentAsync(moment, newest, whole, stop))
             .ConfigureAwait(false);
     }
 
     /// <summary>Returns the only cluster. The newest of several may well be the empty one that has replaced the lost one.</summary>
-    private async Task<(Archive Archive, Mark? Newest, Mark? Whole)> ChooseAsync(Action<string> tell, CancellationToken stop)
+    private async Task<(ClusterArchive Archive, Mark? Newest, Mark? Whole)> ChooseAsync(Action<string> tell, CancellationToken stop)
     {
         List<string> choices = [];
-        foreach (Archive archive in Clusters)
+        foreach (ClusterArchive archive in Clusters)
         {
             (Mark? newest, Mark? whole) = await archive.FindNewestAsync(tell, stop).ConfigureAwait(false);
             if (Clusters.Count == 1) return (archive, newest, whole);

@@ -20,7 +20,7 @@ internal static class VerifyRun
     {
         var progress = BackupProgress.Of(errors);
         bool isWhole = true;
-        foreach (Archive archive in named.Clusters)
+        foreach (ClusterArchive archive in named.Clusters)
         {
             var check = new ArchiveCheck(archive, text => progress.Tell(() => text)) { Scratch = ScratchSpace.Temporary };
             CheckedArchive found = await check.RunAsync(stop).ConfigureAwait(false);
@@ -41,7 +41,7 @@ internal static class VerifyRun
                 ServerExitCode.FolderNotUsable,
                 $"--list needs an archive, but there is no archive at {address}");
         bool hasAny = false;
-        foreach (Archive archive in named.Clusters)
+        foreach (ClusterArchive archive in named.Clusters)
         {
             (Mark? newest, Mark? whole) = await archive.FindNewestAsync(tell, stop).ConfigureAwait(false);
             IReadOnlyList<(Mark First, Mark Last)> spans =
@@ -59,7 +59,7 @@ internal static class VerifyRun
         return hasAny ? ServerExitCode.Stopped : ServerExitCode.DamagedData;
     }
 
-    private static IEnumerable<string> Describe(Archive archive, CheckedArchive found)
+    private static IEnumerable<string> Describe(ClusterArchive archive, CheckedArchive found)
     {
         string verdict = found switch
         {

@@ -39,7 +39,7 @@ internal sealed class S3BackupTarget(S3Store store) : IBackupTarget
         if (upload is null)
         {
             string address = store.AddressOf("");
-            if (await Archive.FindAllAsync(store, TimeProvider.System, cancel).ConfigureAwait(false) is not [])
+            if (await ClusterArchive.FindAllAsync(store, TimeProvider.System, cancel).ConfigureAwait(false) is not [])
                 throw new BackupFailedException(ServerExitCode.Usage, $"{address} is an archive: choose another name, or add --follow");
             using Stream? old = await store.OpenAsync("", cancel).ConfigureAwait(false);
             if (old is not null) await ReplacedBackup.CheckAsync(address, old, bytes, cancel).ConfigureAwait(false);

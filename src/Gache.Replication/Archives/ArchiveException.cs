@@ -1,5 +1,3 @@
-using Gache.Replication.Archives.Objects;
-
 namespace Gache.Replication.Archives;
 
 /// <summary>The reasons why an archive cannot be written or read.</summary>

@@ -20,7 +20,7 @@ public sealed class ArchiveTests : IDisposable
     private Room room = null!;
     private ArchiverParts parts = null!;
 
-    private Archive Archive => parts.Archive;
+    private ClusterArchive Archive => parts.Archive;
 
     public void Dispose() => room.Dispose();
 
@@ -252,9 +252,9 @@ public sealed class ArchiveTests : IDisposable
     public void A_new_archive_inherits_the_longest_retention_at_its_address_unless_the_option_names_one()
     {
         Start(keepSeconds: 86_400);
-        Archive first = Archive;
+        ClusterArchive first = Archive;
         Assert.Empty(Round(OpenBeside(1, new(TimeSpan.FromDays(30)), first)));
-        Archive second = Archive;
+        ClusterArchive second = Archive;
 
         Assert.Equal(new Retention(TimeSpan.FromDays(30)), OpenBeside(2, default, first, second).Retention);
         Assert.Equal(TimeSpan.FromDays(30), OpenBeside(2, new(TimeSpan.FromSeconds(30), LacksUnit: true), second, first).Retention.Time);
@@ -262,9 +262,9 @@ public sealed class ArchiveTests : IDisposable
         Assert.Empty(Round(OpenBeside(2, default, first)));
         Assert.Equal(TimeSpan.FromDays(1), OpenBeside(2, default, first, second).Retention.Time); // it has its own by now
 
-        Archiver OpenBeside(ulong cluster, KeepOption option, params Archive[] others)
+        Archiver OpenBeside(ulong cluster, KeepOption option, params ClusterArchive[] others)
         {
-            var own = Archive.Of(bucket, new ClusterId(1_000 + cluster), room.Time);
+            var own = ClusterArchive.Of(bucket, new ClusterId(1_000 + cluster), room.Time);
             parts = parts with { Archive = own, Option = option, Others = others };
             return Open();
         }
@@ -403,7 +403,7 @@ public sealed class ArchiveTests : IDisposable
                     seat.Identity.Shard, seat.ApiAddress, seat.Replica, seat.Leads ? seat.Store : null, room.Time.GetUtcNow())),
             report => live.NoteArchive(report, room.Time.GetUtcNow()));
         var keep = new KeepOption(TimeSpan.FromSeconds(keepSeconds));
-        parts = new(cluster, Archive.Of(bucket, cluster.Id, room.Time), keep, room.Time, new Random(1), told.Add) { Address = "near" };
+        parts = new(cluster, ClusterArchive.Of(bucket, cluster.Id, room.Time), keep, room.Time, new Random(1), told.Add) { Address = "near" };
         Archiver archiver = Open();
         Assert.Empty(Round(archiver));
         return archiver;

@@ -23,11 +23,11 @@ internal sealed class Archivers
         var time =
             new ProcessTime(world.Scheduler, new MachineClock(world.Scheduler), new SimulatedProcess(world.Scheduler, "archiver", 0));
         var keep = new KeepOption(TimeSpan.FromSeconds(random.Next(4, 40)));
-        parts = new(cluster, Archive.Of(bucket, cluster.Id, time), keep, time, random, static _ => { }) { Address = "bucket" };
+        parts = new(cluster, ClusterArchive.Of(bucket, cluster.Id, time), keep, time, random, static _ => { }) { Address = "bucket" };
     }
 
     /// <summary>The archive.</summary>
-    public Archive Archive => parts.Archive;
+    public ClusterArchive Archive => parts.Archive;
 
     /// <summary>True while the bucket has lost nothing.</summary>
     public bool IsIntact { get; private set; } = true;

@@ -13,13 +13,13 @@ internal static class DirectReplay
         task.IsCompleted ? task.GetAwaiter().GetResult() : throw new InvalidOperationException("the archive has left the thread");
 
     /// <summary>Returns the newest mark, and the newest whole one.</summary>
-    public static (Mark? Newest, Mark? Whole) FindNewest(this Archive archive) => archive.FindNewestAsync(static _ => { }, default).Now();
+    public static (Mark? Newest, Mark? Whole) FindNewest(this ClusterArchive archive) => archive.FindNewestAsync(static _ => { }, default).Now();
 
     /// <summary>Checks the archive.</summary>
-    public static CheckedArchive Check(this Archive archive) => new ArchiveCheck(archive, static _ => { }).RunAsync(default).Now();
+    public static CheckedArchive Check(this ClusterArchive archive) => new ArchiveCheck(archive, static _ => { }).RunAsync(default).Now();
 
     /// <summary>Returns the state of a shard at a moment; null if the archive refuses it.</summary>
-    public static PastReplay? Replay(this Archive archive, ArchivedShard shard, PastMoment moment)
+    public static PastReplay? Replay(this ClusterArchive archive, ArchivedShard shard, PastMoment moment)
     {
         foreach (ObjectName snapshot in ArchiveReader.Choose(archive.ListSnapshotsAsync(shard.Id, default).AsTask().Now(), moment))
         {

@@ -104,7 +104,7 @@ internal sealed class PastMoments(World world, SeededRandom random)
     /// <summary>The end of the objects must be a state that the shard has had, and the mark that a search offers must replay.</summary>
     private void AskBeyondMarks(Mark whole)
     {
-        Archive archive = archivers.Archive;
+        ClusterArchive archive = archivers.Archive;
         foreach (ArchivedShard end in whole.Current.Select(one => ArchiveTail.ExtendAsync(archive, one, default).Now()))
         {
             using PastReplay? replay = end.IsBeyondMarks ? archive.Replay(end, new(end.Point.Index, IsIndex: true)) : null;

@@ -79,7 +79,7 @@ public sealed class Archiver
     {
         if (parts.Option is { Time: not null, LacksUnit: false }) return null;
         List<TimeSpan?> times = [];
-        foreach (Archive other in parts.Others)
+        foreach (ClusterArchive other in parts.Others)
         {
             (Mark? newest, Mark? whole) = await other.FindNewestAsync(parts.Tell, stop).ConfigureAwait(false);
             if (newest is not null) times.Add(Retention.Choose(default, newest, whole).Time);

@@ -10,7 +10,7 @@ namespace Gache.Replication.Archives.Following;
 /// <param name="Random">Makes names unique.</param>
 /// <param name="Tell">Shows a line to the operator.</param>
 public sealed record ArchiverParts(
-    IArchivedCluster Cluster, Archive Archive, KeepOption Option, TimeProvider Time, Random Random, Action<string> Tell)
+    IArchivedCluster Cluster, ClusterArchive Archive, KeepOption Option, TimeProvider Time, Random Random, Action<string> Tell)
 {
     private readonly Lock gate = new();
     private (DateTimeOffset Date, long At) steady = (Time.GetUtcNow(), Time.GetTimestamp());
@@ -19,7 +19,7 @@ public sealed record ArchiverParts(
     public string Address { get; init; } = "";
 
     /// <summary>The archives of other clusters at that address. A new archive inherits their longest retention.</summary>
-    public IReadOnlyList<Archive> Others { get; init; } = [];
+    public IReadOnlyList<ClusterArchive> Others { get; init; } = [];
 
     /// <summary>The retention in force. It is known when the newest mark was read.</summary>
     internal Retention Retention { get; init; } = Retention.Default;

@@ -21,7 +21,7 @@ internal sealed class Upkeep(ArchiverParts parts, ulong deletedBefore)
 
     private static readonly TimeSpan AtLeastEvery = TimeSpan.FromMinutes(10);
 
-    private readonly Archive archive = parts.Archive;
+    private readonly ClusterArchive archive = parts.Archive;
     private Task<Findings>? running;
     private long endedAt = parts.Time.GetTimestamp();
     private ArchiveFault? lastFault;

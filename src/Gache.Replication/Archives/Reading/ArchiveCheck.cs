@@ -15,7 +15,7 @@ public sealed record CheckedArchive(IReadOnlyList<(Mark First, Mark Last)> Spans
 /// <summary>Reads each object of an archive, replays each shard, and compares the states with the marks.</summary>
 /// <param name="archive">The archive. An archiver may write to it meanwhile.</param>
 /// <param name="showProgress">Gets the progress, very often.</param>
-public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
+public sealed class ArchiveCheck(ClusterArchive archive, Action<string> showProgress)
 {
     private readonly HashSet<string> met = []; // the paths of the objects that were opened
     private readonly Dictionary<ShardId, Replayed> shards = [];

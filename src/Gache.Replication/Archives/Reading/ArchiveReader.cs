@@ -10,7 +10,7 @@ namespace Gache.Replication.Archives.Reading;
 /// <param name="archive">The archive.</param>
 /// <param name="shard">The shard, as the newest mark has it.</param>
 /// <param name="moment">The moment.</param>
-public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMoment moment)
+public sealed class ArchiveReader(ClusterArchive archive, ArchivedShard shard, PastMoment moment)
 {
     private readonly ByteWriter buffer = new();
 

@@ -11,7 +11,7 @@ public static class ArchiveTail
 {
     /// <summary>Returns a shard with its point at the end of its intact objects. That is the same shard if its mark names all.</summary>
     /// <exception cref="ArchiveException">The store failed.</exception>
-    public static async Task<ArchivedShard> ExtendAsync(Archive archive, ArchivedShard shard, CancellationToken stop)
+    public static async Task<ArchivedShard> ExtendAsync(ClusterArchive archive, ArchivedShard shard, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(archive);
         ArgumentNullException.ThrowIfNull(shard);
@@ -29,7 +29,7 @@ public static class ArchiveTail
 
     /// <summary>Returns the shards of an archive that has no whole mark, as far as they have an intact snapshot.</summary>
     /// <exception cref="ArchiveException">The store failed.</exception>
-    public static async Task<IReadOnlyList<ArchivedShard>> FindUnmarkedAsync(Archive archive, CancellationToken stop)
+    public static async Task<IReadOnlyList<ArchivedShard>> FindUnmarkedAsync(ClusterArchive archive, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(archive);
         List<ArchivedShard> found = [];

@@ -6,7 +6,7 @@ using Gache.Replication.Past;
 namespace Gache.Replication.Archives.Reading;
 
 /// <summary>Reads a snapshot of an archive and the log after it, as one run of frames in which each entry comes once.</summary>
-internal sealed class ChainReader(Archive archive, ShardId shard, ObjectName snapshot)
+internal sealed class ChainReader(ClusterArchive archive, ShardId shard, ObjectName snapshot)
 {
     /// <summary>The end of the log, after the frame that was returned last.</summary>
     public LogEnd End { get; private set; } = LogEnd.OfStart([]);

@@ -7,7 +7,7 @@ namespace Gache.Replication.Archives.Reading;
 /// <remarks>All calls can fail with an <see cref="ArchiveException"/>.</remarks>
 /// <param name="archive">The archive.</param>
 /// <param name="newest">Its newest whole mark.</param>
-public sealed class MarkSearch(Archive archive, Mark newest)
+public sealed class MarkSearch(ClusterArchive archive, Mark newest)
 {
     private readonly Dictionary<string, List<ObjectName>> marksOfHour = [];
     private readonly Dictionary<ShardId, List<ObjectName>> snapshots = [];

@@ -9,7 +9,7 @@ namespace Gache.Replication.Archives;
 /// <param name="store">The bucket or folder.</param>
 /// <param name="root">The cluster's folder in it. It ends with a slash, or is empty.</param>
 /// <param name="clock">Only tells where the search for the newest mark begins.</param>
-public sealed class Archive(IObjectStore store, string root, TimeProvider clock)
+public sealed class ClusterArchive(IObjectStore store, string root, TimeProvider clock)
 {
     /// <summary>A bucket takes tens of milliseconds for each object, and an hour of log has over a thousand.</summary>
     private const int ReadAhead = 12;
@@ -29,17 +29,17 @@ public sealed class Archive(IObjectStore store, string root, TimeProvider clock)
     public ClusterId Cluster => ClusterId.TryParse(Address.Split('/')[^1], out ClusterId id) ? id : default;
 
     /// <summary>Returns the archive of a cluster, which need not exist yet.</summary>
-    public static Archive Of(IObjectStore store, ClusterId cluster, TimeProvider clock) => new(store, $"{cluster}/", clock);
+    public static ClusterArchive Of(IObjectStore store, ClusterId cluster, TimeProvider clock) => new(store, $"{cluster}/", clock);
 
     /// <summary>Returns the archives of all clusters in a store.</summary>
-    public static async Task<IReadOnlyList<Archive>> FindAllAsync(IObjectStore store, TimeProvider clock, CancellationToken stop)
+    public static async Task<IReadOnlyList<ClusterArchive>> FindAllAsync(IObjectStore store, TimeProvider clock, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(store);
         List<string> names = await store.ListAsync("", "", stop).ToListAsync(stop).ConfigureAwait(false);
-        if (names.Contains(ObjectName.Marks)) return [new Archive(store, "", clock)];
+        if (names.Contains(ObjectName.Marks)) return [new ClusterArchive(store, "", clock)];
         return [.. names.Where(static name => name is [.. var id, '/'] && ClusterId.TryParse(id, out _)).Select(Named)];
 
-        Archive Named(string folder) => new(store, folder, clock);
+        ClusterArchive Named(string folder) => new(store, folder, clock);
     }
 
     /// <summary>Returns the newest mark, and the newest one that covers all slots. Each is null if there is none.</summary>
