@@ -29,9 +29,10 @@ public sealed class RoomsTests
             "Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster",
             "Gache.Node", "Gache.Redis",
         ],
+        ["Gache.Archive"] = ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Replication"],
         ["Gache.Client"] = [], // a NuGet package
         ["Gache.Extensions"] = ["Gache.Client"],
-        ["Gache.Cli"] = ["Gache.Server", "Gache.Client"],
+        ["Gache.Cli"] = ["Gache.Server", "Gache.Archive", "Gache.Client"],
         ["Gache.Bench"] = ["Gache.Primitives", "Gache.Store"], // uses the store's rule of slots to remember their owners
     };
 
@@ -140,6 +141,11 @@ public sealed class RoomsTests
     [Fact]
     public void The_node_does_not_name_the_consensus_core() => Assert.DoesNotContain(
         Repository.Files("*.cs", "src/Gache.Node"), file => Regex.IsMatch(Repository.Read(file), @"Gache\.Raft"));
+
+    [Fact]
+    public void Only_the_archive_knows_S3() => Assert.All(
+        Repository.Files("*.cs", "src").Where(file => Regex.IsMatch(Repository.Read(file), @"\bAmazon\.\w")),
+        file => Assert.StartsWith("src/Gache.Archive/", file, StringComparison.Ordinal));
 
     [Fact]
     public void The_consensus_core_uses_nothing_but_the_class_library() =>

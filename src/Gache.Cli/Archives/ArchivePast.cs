@@ -1,8 +1,8 @@
+using Gache.Archive;
+using Gache.Archive.Reading;
 using Gache.Cli.Past;
 using Gache.Primitives;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Objects;
-using Gache.Replication.Archives.Reading;
 using Gache.Replication.Past;
 
 namespace Gache.Cli.Archives;

@@ -1,9 +1,9 @@
+using Gache.Archive;
+using Gache.Archive.Reading;
 using Gache.Cli.Backups;
 using Gache.Cli.Past;
 using Gache.Primitives.Files;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Objects;
-using Gache.Replication.Archives.Reading;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Store.Settings;

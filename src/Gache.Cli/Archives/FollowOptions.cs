@@ -1,8 +1,8 @@
 using System.CommandLine;
-using Gache.Cli.Backups;
+using Gache.Archive;
+using Gache.Archive.Following;
 using Gache.Cli.CommandLine;
 using Gache.Primitives;
-using Gache.Replication.Archives.Following;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Archives;

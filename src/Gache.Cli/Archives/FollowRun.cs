@@ -1,12 +1,12 @@
-using Gache.Cli.Archives.Stores;
-using Gache.Cli.Backups;
+using Gache.Archive;
+using Gache.Archive.Following;
+using Gache.Archive.Objects;
+using Gache.Archive.Stores;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
 using Gache.Primitives;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Following;
-using Gache.Replication.Archives.Objects;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 

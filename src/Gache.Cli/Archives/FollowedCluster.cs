@@ -1,10 +1,11 @@
 using System.Net;
+using Gache.Archive;
+using Gache.Archive.Following;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Primitives;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Following;
 using Gache.Replication.Past;
 
 namespace Gache.Cli.Archives;

@@ -1,8 +1,9 @@
-using Gache.Cli.Archives.Stores;
+using Gache.Archive;
+using Gache.Archive.Objects;
+using Gache.Archive.Stores;
 using Gache.Cli.Backups;
 using Gache.Cli.Past;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Objects;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Store.Settings;

@@ -1,9 +1,9 @@
+using Gache.Archive;
+using Gache.Archive.Following;
+using Gache.Archive.Reading;
 using Gache.Cli.Backups;
 using Gache.Cli.Terminals;
 using Gache.Primitives;
-using Gache.Replication.Archives;
-using Gache.Replication.Archives.Following;
-using Gache.Replication.Archives.Reading;
 using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Archive;
 using Gache.Node.Access;
 using Gache.Server.Hosting;
 using Gache.Store;

@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Gache.Archive;
+using Gache.Archive.Stores;
 using Gache.Cli.Archives;
-using Gache.Cli.Archives.Stores;
 using Gache.Cli.Backups.Restores;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using Gache.Archive;
 using Gache.Primitives.Keys;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Backups;

@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using Gache.Archive;
+using Gache.Archive.Replays;
 using Gache.Cli.CommandLine;
 using Gache.Client;
 using Gache.Node.Json;

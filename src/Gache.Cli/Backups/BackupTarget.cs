@@ -1,3 +1,4 @@
+using Gache.Archive;
 using Gache.Log.Files;
 using Gache.Primitives.Files;
 using Gache.Replication;

@@ -1,6 +1,7 @@
-using Gache.Cli.Archives.Stores;
+using Gache.Archive;
+using Gache.Archive.Objects;
+using Gache.Archive.Stores;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Objects;
 using Gache.Replication.Overflow;
 using Gache.Server.Hosting;
 

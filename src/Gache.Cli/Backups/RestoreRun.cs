@@ -1,3 +1,4 @@
+using Gache.Archive;
 using Gache.Cli.Backups.Restores;
 using Gache.Lifecycle;
 using Gache.Lifecycle.Recovery;

@@ -1,3 +1,4 @@
+using Gache.Archive;
 using Gache.Node.Access;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;

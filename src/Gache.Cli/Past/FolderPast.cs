@@ -1,4 +1,4 @@
-using Gache.Cli.Backups;
+using Gache.Archive;
 using Gache.Lifecycle;
 using Gache.Log;
 using Gache.Log.Files;

@@ -1,3 +1,4 @@
+using Gache.Archive;
 using Gache.Cli.Backups;
 using Gache.Primitives;
 using Gache.Replication.Past;

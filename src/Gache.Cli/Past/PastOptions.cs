@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Gache.Archive;
 using Gache.Cli.Archives;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;

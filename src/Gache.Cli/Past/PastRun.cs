@@ -1,3 +1,5 @@
+using Gache.Archive;
+using Gache.Archive.Replays;
 using Gache.Cli.Archives;
 using Gache.Cli.Backups;
 using Gache.Replication.Overflow;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text;
+using Gache.Archive;
 using Gache.Cli.Archives;
-using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Past;
 using Gache.Cli.Terminals;

@@ -1,5 +1,4 @@
 using Gache.Primitives;
-using Gache.Replication.Archives.Objects;
 using Gache.Replication.Past;
 using Gache.Store.Settings;
 

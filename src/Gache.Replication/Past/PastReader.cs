@@ -10,7 +10,7 @@ using Gache.Store.Time;
 
 namespace Gache.Replication.Past;
 
-/// <summary>Reads the snapshot and the entries that lead to a moment from a member's files, for a <see cref="PastReplay"/>.</summary>
+/// <summary>Reads the snapshot and the entries that lead to a moment from a member's files, for a <c>PastReplay</c>.</summary>
 /// <param name="log">The member's log. It may be in use.</param>
 /// <param name="snapshots">The member's snapshots.</param>
 /// <param name="moment">The moment.</param>

@@ -1,4 +1,4 @@
-using Gache.Cli.Backups;
+using Gache.Archive;
 using Gache.Cli.Backups.Restores;
 using Gache.Cli.Operate.Api;
 using Gache.Store.Eviction;

@@ -1,4 +1,4 @@
-using Gache.Cli.Backups;
+using Gache.Archive;
 using Gache.Cli.Past;
 using Gache.Primitives;
 using Gache.Replication.Past;

@@ -1,3 +1,4 @@
+using Gache.Archive.Replays;
 using Gache.Replication.Past;
 using Gache.Store.Commands;
 using Xunit;

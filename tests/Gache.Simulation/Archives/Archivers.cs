@@ -1,5 +1,6 @@
+using Gache.Archive;
+using Gache.Archive.Following;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Following;
 using Gache.Simulation.Clock;
 using Gache.Simulation.Nodes;
 

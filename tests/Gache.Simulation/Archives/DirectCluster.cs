@@ -1,7 +1,7 @@
+using Gache.Archive.Following;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Following;
 using Gache.Replication.Past;
 using Gache.Store;
 

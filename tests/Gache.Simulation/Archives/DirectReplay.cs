@@ -1,6 +1,7 @@
+using Gache.Archive;
+using Gache.Archive.Reading;
+using Gache.Archive.Replays;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Objects;
-using Gache.Replication.Archives.Reading;
 using Gache.Replication.Past;
 
 namespace Gache.Simulation.Archives;

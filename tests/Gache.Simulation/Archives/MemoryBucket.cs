@@ -1,5 +1,5 @@
+using Gache.Archive.Objects;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Objects;
 
 namespace Gache.Simulation.Archives;
 

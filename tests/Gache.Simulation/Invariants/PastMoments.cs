@@ -1,7 +1,8 @@
+using Gache.Archive;
+using Gache.Archive.Reading;
+using Gache.Archive.Replays;
 using Gache.Raft.Log;
 using Gache.Replication.Archives;
-using Gache.Replication.Archives.Objects;
-using Gache.Replication.Archives.Reading;
 using Gache.Replication.Past;
 using Gache.Simulation.Archives;
 using Gache.Simulation.Nodes;

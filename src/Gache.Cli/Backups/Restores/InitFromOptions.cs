@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Gache.Archive;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Past;
 using Gache.Cli.Terminals;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Archive;
 using Gache.Cli.Operate.Api;
 using Gache.Lifecycle;
 using Gache.Lifecycle.Recovery;

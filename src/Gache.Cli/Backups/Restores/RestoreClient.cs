@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Gache.Archive;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Lifecycle.Bootstrap;

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Gache.Archive;
 using Gache.Cli.Terminals;
 using Gache.Primitives;
 

@@ -1,3 +1,4 @@
+using Gache.Archive;
 using Gache.Cli.Operate.Api;
 using Gache.Primitives;
 using Gache.Store.Commands;

@@ -1,0 +1,144 @@
+using Gache.Primitives;
+using Gache.Replication.Overflow;
+using Gache.Replication.Past;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Scans;
+using Gache.Store.Snapshots;
+
+namespace Gache.Archive.Replays;
+
+/// <summary>Builds the state of one shard at a moment from the pieces of a <see cref="PastReader"/>, in a store of its own.</summary>
+public sealed class PastReplay : IDisposable
+{
+    private const int MaxDeletions = 4;
+
+    private readonly List<byte[]> parts = []; // of a group whose last entry has not come
+    private readonly MassDeletions deletions = new();
+    private readonly ScratchFile? values;
+    private ulong lastTerm;
+    private UInt128? restoring; // the checksum of the snapshot whose chunks are coming
+
+    /// <summary>Begins with an empty store.</summary>
+    /// <param name="shard">The shard.</param>
+    /// <param name="scratch">The place for large values; null to hold them in memory.</param>
+    /// <param name="handed">Takes large slots that the shard hands over. A <see cref="PastBackup"/> reads them after the replay.</param>
+    public PastReplay(ShardId shard, ScratchSpace? scratch = null, ScratchFile? handed = null)
+    {
+        (Shard, Handed) = (shard, new HandedCopies(shard, handed));
+        if (scratch is not null) Store.Cold.SpillTo(values = new ScratchFile(scratch), scratch.MemoryBytes);
+    }
+
+    /// <summary>The shard.</summary>
+    public ShardId Shard { get; }
+
+    /// <summary>The state so far.</summary>
+    public KeyValueStore Store { get; } = new();
+
+    /// <summary>The share of the work that is done, 0 to 100.</summary>
+    public int Percent { get; private set; }
+
+    /// <summary>True after the last piece.</summary>
+    public bool HasEnded { get; private set; }
+
+    /// <summary>True if the member's log reaches the moment. Otherwise the state is right only if the member lacks no entry.</summary>
+    public bool IsProven { get; private set; }
+
+    /// <summary>The date of the moment, in milliseconds since 1970. It is known after the last piece.</summary>
+    public ulong Date { get; private set; }
+
+    /// <summary>The last few flushes and deletions by prefix that were replayed, each with its date and the index before it.</summary>
+    public Queue<(string Name, ulong Date, ulong IndexBefore)> LastDeletions { get; } = new();
+
+    /// <summary>The store time of the moment.</summary>
+    internal ulong StoreTime { get; private set; }
+
+    /// <summary>The slots that the shard has handed over shortly before the moment.</summary>
+    internal HandedCopies Handed { get; }
+
+    /// <summary>Reads and checks the next piece that a member has sent.</summary>
+    /// <exception cref="IOException">The stream failed or ended, or the piece is damaged.</exception>
+    public static Task<ReadOnlyMemory<byte>> ReadPieceAsync(Stream stream, CancellationToken cancel) => PastPiece.ReadAsync(stream, cancel);
+
+    /// <summary>Takes the next piece.</summary>
+    /// <exception cref="PastRefusedException">The member cannot give the moment.</exception>
+    public void Take(ReadOnlySpan<byte> piece)
+    {
+        var body = new ByteReader(piece[(PastPiece.HeadBytes + 1)..]);
+        PastPieceKind kind = PastPiece.KindOf(piece);
+        Percent = body.ReadByte();
+        if (kind is PastPieceKind.Entries or PastPieceKind.End) FinishRestore();
+        switch (kind)
+        {
+            case PastPieceKind.Start:
+                if (body.Remaining > 0) BeginRestore(SnapshotHead.ReadFrom(ref body));
+                break;
+            case PastPieceKind.Chunk:
+                Store.RestoreChunk(body.ReadBytes(body.Remaining));
+                break;
+            case PastPieceKind.Entries:
+                while (body is { IsValid: true, Remaining: > 0 }) TakeEntry(body.ReadUInt64(), body.ReadBlob());
+                break;
+            case PastPieceKind.End:
+                (Date, StoreTime, IsProven, HasEnded) = (body.ReadUInt64(), body.ReadUInt64(), body.ReadBoolean(), true);
+                if (body.Remaining > 0 && body.ReadUInt128() != Store.Checksum)
+                    throw new PastRefusedException(PastFault.Unavailable, "the replayed state does not match the leader's");
+                break;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        Store.Dispose();
+        values?.Dispose();
+    }
+
+    private void BeginRestore(SnapshotHead head)
+    {
+        Store.BeginRestore(head);
+        restoring = head.Checksum;
+    }
+
+    private void FinishRestore()
+    {
+        if (restoring is not { } checksum) return;
+        restoring = null;
+        Store.FinishRestore(checksum);
+        Handed.Follow(Store);
+    }
+
+    /// <summary>Applies a group only with its last entry. An entry of a later term makes the parts before it void.</summary>
+    private void TakeEntry(ulong term, ReadOnlySpan<byte> command)
+    {
+        bool isPart = !command.IsEmpty && EffectsEntry.FollowingOf(command) > 0;
+        if (term != lastTerm || !isPart)
+        {
+            foreach (byte[] part in parts) Apply(term == lastTerm ? part : []);
+            parts.Clear();
+        }
+
+        lastTerm = term;
+        if (isPart) parts.Add(command.ToArray());
+        else Apply(command);
+    }
+
+    private void Apply(ReadOnlySpan<byte> command)
+    {
+        ulong before = Store.AppliedIndex;
+        if (command.IsEmpty)
+        {
+            Store.ApplyNothing(before + 1);
+            return;
+        }
+
+        Store.Apply(before + 1, command);
+        if (deletions.BegunBy(command) is { } deletion)
+        {
+            LastDeletions.Enqueue((deletion.Name, Store.Calendar.DateOf(Store.StoreTimeMilliseconds), before));
+            if (LastDeletions.Count > MaxDeletions) LastDeletions.Dequeue();
+        }
+
+        Handed.Follow(Store);
+    }
+}
