@@ -7,7 +7,7 @@ using Gache.Store.Slots;
 
 namespace Gache.Commands;
 
-/// <summary>The command with which <c>gache import --follow</c> changes one shard. See Gache.Cli/Transfer/Follow/DESIGN.md.</summary>
+/// <summary>The command with which <c>gache import --follow</c> changes one shard. See Gache.Transfer/Follow/DESIGN.md.</summary>
 public static class Imports
 {
     /// <summary>The code of the error if gache cannot give one command of a batch its effect. The command's index follows.</summary>

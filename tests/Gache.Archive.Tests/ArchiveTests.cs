@@ -406,7 +406,10 @@ public sealed class ArchiveTests : IDisposable
                     seat.Identity.Shard, seat.ApiAddress, seat.Replica, seat.Leads ? seat.Store : null, room.Time.GetUtcNow())),
             report => live.NoteArchive(report, room.Time.GetUtcNow()));
         var keep = new KeepOption(TimeSpan.FromSeconds(keepSeconds));
-        parts = new(cluster, ClusterArchive.Of(bucket, cluster.Id, room.Time), keep, room.Time, new Random(1), told.Add) { Address = "near" };
+        parts = new(cluster, ClusterArchive.Of(bucket, cluster.Id, room.Time), keep, room.Time, new Random(1), told.Add)
+        {
+            Address = "near",
+        };
         Archiver archiver = Open();
         Assert.Empty(Round(archiver));
         return archiver;

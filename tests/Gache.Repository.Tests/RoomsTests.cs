@@ -30,9 +30,10 @@ public sealed class RoomsTests
             "Gache.Node", "Gache.Redis",
         ],
         ["Gache.Archive"] = ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Replication"],
+        ["Gache.Transfer"] = ["Gache.Node"],
         ["Gache.Client"] = [], // a NuGet package
         ["Gache.Extensions"] = ["Gache.Client"],
-        ["Gache.Cli"] = ["Gache.Server", "Gache.Archive", "Gache.Client"],
+        ["Gache.Cli"] = ["Gache.Server", "Gache.Archive", "Gache.Transfer", "Gache.Client"],
         ["Gache.Bench"] = ["Gache.Primitives", "Gache.Store"], // uses the store's rule of slots to remember their owners
     };
 

@@ -8,7 +8,8 @@ using Gache.Replication.Past;
 namespace Gache.Cli.Archives;
 
 /// <summary>Reads the past of a shard from an archive. Its snapshots take the place of members.</summary>
-internal sealed class ArchivePast(ClusterArchive archive, ClusterId cluster, ArchivedShard shard, List<ObjectName> snapshots, Action<string> tell)
+internal sealed class ArchivePast(
+    ClusterArchive archive, ClusterId cluster, ArchivedShard shard, List<ObjectName> snapshots, Action<string> tell)
     : IPastShard
 {
     private Exception? firstFailure; // of the best snapshot, which tells the most

@@ -1,11 +1,12 @@
 using System.Diagnostics;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer;
-using Gache.Cli.Transfer.Model;
-using Gache.Cli.Transfer.Resp;
 using Gache.Primitives;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
+using Gache.Transfer;
+using Gache.Transfer.Model;
+using Gache.Transfer.Resp;
 
 namespace Gache.Cli.StandIn;
 

@@ -1,4 +1,3 @@
-using Gache.Cli.Transfer.Files;
 using Gache.Commands.Scripts.Functions;
 using Gache.Primitives;
 using Gache.Rdb;
@@ -8,6 +7,7 @@ using Gache.Store.Backups;
 using Gache.Store.Eviction;
 using Gache.Store.Slots;
 using Gache.Store.Time;
+using Gache.Transfer.Files;
 
 namespace Gache.Cli.StandIn;
 

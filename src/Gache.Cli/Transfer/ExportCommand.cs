@@ -1,10 +1,11 @@
 using System.CommandLine;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
-using Gache.Cli.Transfer.Model;
-using Gache.Cli.Transfer.Resp;
 using Gache.Primitives;
 using Gache.Primitives.Files;
+using Gache.Transfer;
+using Gache.Transfer.Model;
+using Gache.Transfer.Resp;
 
 namespace Gache.Cli.Transfer;
 

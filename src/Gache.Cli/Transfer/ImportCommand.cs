@@ -6,15 +6,16 @@ using Gache.Cli.Archives;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Past;
 using Gache.Cli.Terminals;
-using Gache.Cli.Transfer.Files;
-using Gache.Cli.Transfer.Follow;
-using Gache.Cli.Transfer.Model;
-using Gache.Cli.Transfer.Resp;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Replication.Archives;
 using Gache.Replication.Overflow;
 using Gache.Server.Hosting;
+using Gache.Transfer;
+using Gache.Transfer.Files;
+using Gache.Transfer.Follow;
+using Gache.Transfer.Model;
+using Gache.Transfer.Resp;
 
 namespace Gache.Cli.Transfer;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Gache.Cli.Terminals;
-using Gache.Cli.Transfer.Model;
 using Gache.Primitives;
+using Gache.Transfer.Model;
 
 namespace Gache.Cli.Transfer;
 

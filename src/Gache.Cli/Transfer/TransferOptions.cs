@@ -2,10 +2,11 @@ using System.CommandLine;
 using System.Text;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
-using Gache.Cli.Transfer.Model;
-using Gache.Cli.Transfer.Resp;
 using Gache.Cli.Values;
 using Gache.Primitives;
+using Gache.Transfer;
+using Gache.Transfer.Model;
+using Gache.Transfer.Resp;
 
 namespace Gache.Cli.Transfer;
 

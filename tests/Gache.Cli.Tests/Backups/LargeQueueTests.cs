@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Gache.Cli.StandIn;
-using Gache.Cli.Transfer.Files;
-using Gache.Cli.Transfer.Follow;
 using Gache.Commands;
 using Gache.Lifecycle.Recovery;
 using Gache.Log.Files;
@@ -16,6 +14,8 @@ using Gache.Store.Effects;
 using Gache.Store.Eviction;
 using Gache.Store.Slots;
 using Gache.Store.Time;
+using Gache.Transfer.Files;
+using Gache.Transfer.Follow;
 using Xunit;
 
 namespace Gache.Cli.Tests.Backups;

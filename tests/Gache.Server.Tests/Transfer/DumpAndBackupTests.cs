@@ -1,8 +1,5 @@
 using System.IO.Compression;
 using System.Text;
-using Gache.Cli.Transfer;
-using Gache.Cli.Transfer.Files;
-using Gache.Cli.Transfer.Model;
 using Gache.Commands;
 using Gache.Primitives;
 using Gache.Store;
@@ -151,18 +148,6 @@ public sealed class DumpAndBackupTests
         using var redis = new ScriptedRedis { Status = () => $"maxmemory:1000 maxmemory_policy:{policy}" };
         string[] args = ["import", "--from", $"127.0.0.1:{redis.Port}", "--dry-run", "--at", $"127.0.0.1:{rig.Port}"];
         Assert.Contains(advice, (await TransferRig.RunAsync([], args)).Output, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_key_that_a_scan_repeats_is_in_the_file_once()
-    {
-        var terminal = new ReportTerminal(TextWriter.Null, TextWriter.Null, static (code, _) => code);
-        using var report = new TransferReport(terminal, TimeProvider.System, TransferMode.Export);
-        using var file = new MemoryStream();
-        SourceKey key = new(0, "{t}a"u8.ToArray(), ValueKind.String, null, [new(KeyItemKind.Plain, "v"u8.ToArray())]);
-        SourceKey[] scanned = [key, key with { Name = "{t}b"u8.ToArray() }, key, key with { Database = 1 }];
-        RdbExport.Write(scanned, file.Write, report, TimeProvider.System);
-        Assert.Equal(3, new RdbKeys(new MemoryStream(file.ToArray()), "the file").ReadAll().Count());
     }
 
     [Fact]

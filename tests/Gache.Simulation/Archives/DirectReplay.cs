@@ -14,7 +14,8 @@ internal static class DirectReplay
         task.IsCompleted ? task.GetAwaiter().GetResult() : throw new InvalidOperationException("the archive has left the thread");
 
     /// <summary>Returns the newest mark, and the newest whole one.</summary>
-    public static (Mark? Newest, Mark? Whole) FindNewest(this ClusterArchive archive) => archive.FindNewestAsync(static _ => { }, default).Now();
+    public static (Mark? Newest, Mark? Whole) FindNewest(this ClusterArchive archive) =>
+        archive.FindNewestAsync(static _ => { }, default).Now();
 
     /// <summary>Checks the archive.</summary>
     public static CheckedArchive Check(this ClusterArchive archive) => new ArchiveCheck(archive, static _ => { }).RunAsync(default).Now();

@@ -1,0 +1,119 @@
+using Gache.Commands.Indexes;
+using Gache.Commands.Scripts.Functions;
+using Gache.Rdb;
+using Gache.Replication.Overflow;
+using Gache.Search;
+using Gache.Store;
+using Gache.Store.Backups;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+using Gache.Store.Time;
+using Gache.Transfer.Model;
+
+namespace Gache.Transfer.Files;
+
+/// <summary>Reads the keys of a backup. It loads one slot at a time into a store, as a restore would.</summary>
+/// <param name="open">Returns the backup from its start. It is read twice, because a later part may withdraw a slot.</param>
+/// <param name="clock">A time to live goes on from the present.</param>
+/// <param name="countsDowntime">True if it goes on from the start of the backup instead.</param>
+internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool countsDowntime)
+{
+    /// <summary>Small slots leave the store together, after this much of the backup. Each removal passes all slots.</summary>
+    private const int BytesBetweenRemovals = 1 << 20;
+
+    private static readonly int FunctionsSlot = Slot.Of(ReservedKeys.Functions);
+    private static readonly int IndexesSlot = Slot.Of(ReservedKeys.IndexCatalog);
+
+    /// <summary>The code of the backup's libraries of functions. It is known after the last key.</summary>
+    public List<byte[]> Libraries { get; } = [];
+
+    /// <summary>The backup's search indexes and aliases. They are known after the last key.</summary>
+    public Catalog Indexes { get; private set; } = Catalog.Empty;
+
+    /// <summary>Loads one slot after the other, and returns the store while it has that slot.</summary>
+    /// <param name="backup">The backup, at its start.</param>
+    /// <param name="copiesLeft">How often the backup has each wanted slot. Only the last copy counts.</param>
+    /// <param name="scratch">The place for large values.</param>
+    public static IEnumerable<(KeyValueStore Store, int Slot)> LoadSlots(BackupReader backup, int[] copiesLeft, ScratchSpace scratch)
+    {
+        using var values = new ScratchFile(scratch);
+        using var store = new KeyValueStore();
+        store.Cold.SpillTo(values, scratch.MemoryBytes);
+        var loader = new BackupLoader(store, SlotSet.All, backup.Begun);
+        (SlotSet loaded, long removedAt) = (new SlotSet(), 0);
+        for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)
+        {
+            if (kind == BackupFrameKind.Records && copiesLeft[backup.Slot] == 1) loader.Take(kind, backup);
+            if (kind != BackupFrameKind.Slots) continue;
+            CopiedSlots copied = backup.Slots;
+            for (int slot = copied.First; slot <= copied.Last; slot++) copiesLeft[slot]--;
+            if (copied.Checksum == 0 || copiesLeft[copied.First] != 0) continue; // only empty slots share a frame
+            loader.Take(kind, backup);
+            yield return (store, copied.First);
+            loaded.Add(copied.First);
+            if (backup.Length - removedAt < BytesBetweenRemovals) continue;
+            loader.Withdraw(loaded);
+            (loaded, removedAt) = (new SlotSet(), backup.Length);
+        }
+    }
+
+    /// <summary>Returns the chosen keys. Users, scripts and functions are no keys.</summary>
+    /// <exception cref="TransferException">The backup is damaged or incomplete.</exception>
+    public IEnumerable<SourceKey> Read(KeySelection selection)
+    {
+        using IEnumerator<SourceKey> keys = ReadSlots(selection).GetEnumerator();
+        while (MoveNext(keys)) yield return keys.Current;
+    }
+
+    private static bool MoveNext(IEnumerator<SourceKey> keys)
+    {
+        try
+        {
+            return keys.MoveNext();
+        }
+        catch (Exception failure) when (failure is BackupDamagedException or IOException or InvalidDataException)
+        {
+            throw new TransferException($"the backup cannot be read: {FileStart.ReasonOf(failure)}");
+        }
+    }
+
+    private static BackupFrameKind Next(BackupReader backup) => backup.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult();
+
+    private BackupReader Open() => BackupReader.OpenAsync(open(), CancellationToken.None).GetAwaiter().GetResult();
+
+    /// <summary>Checks the whole backup, and returns how often it has each slot with chosen keys. Only the last copy counts.</summary>
+    private int[] CountCopies(KeySelection selection)
+    {
+        var wanted = SlotSet.Of(FunctionsSlot, FunctionsSlot);
+        wanted.Add(IndexesSlot);
+        Func<ReadOnlySpan<byte>, bool> isChosen = key =>
+            (selection.Database ?? Databases.Of(key)) == Databases.Of(key) && Databases.NameOf(key).StartsWith(selection.Prefix);
+        int[] copies = new int[Slot.Count];
+        BackupReader backup = Open();
+        for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)
+        {
+            if (kind == BackupFrameKind.Records && !wanted.Contains(backup.Slot) && backup.MayHaveKey(isChosen)) wanted.Add(backup.Slot);
+            for (int slot = backup.Slots.First; kind == BackupFrameKind.Slots && slot <= backup.Slots.Last; slot++) copies[slot]++;
+        }
+
+        backup.CheckThatAllIsThere();
+        foreach (int slot in wanted.Complement().Slots) copies[slot] = 0;
+        return copies;
+    }
+
+    private IEnumerable<SourceKey> ReadSlots(KeySelection selection)
+    {
+        int[] copies = CountCopies(selection);
+        BackupReader backup = Open();
+        foreach ((KeyValueStore store, int slot) in LoadSlots(backup, copies, ScratchSpace.Temporary))
+        {
+            var now = new Moment(0, (ulong)(countsDowntime ? backup.Begun : clock.GetUtcNow()).ToUnixTimeMilliseconds());
+            var keys = new SlotKeys(store, slot, now);
+            if (slot == FunctionsSlot) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
+            if (slot == IndexesSlot)
+                Indexes = StoredCatalog.Empty.UpdatedTo(keys.Context.Stored.Find(ReservedKeys.IndexCatalog.ToArray()).Value).Catalog;
+            foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection))
+                yield return RdbItems.ToKey(key) with { IsExpiryAssumed = !countsDowntime && expiry != ExpiryKind.AtDate };
+        }
+    }
+}

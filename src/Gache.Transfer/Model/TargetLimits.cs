@@ -1,0 +1,69 @@
+using Gache.Commands;
+using Gache.Store;
+
+namespace Gache.Transfer.Model;
+
+/// <summary>Finds the keys that gache cannot store, so that a dry run names the same ones as an import.</summary>
+/// <param name="maxValueBytes">The cluster's <c>--max-value</c>.</param>
+/// <param name="takesLongKeys">True if all its shards have feature level 5.</param>
+internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
+{
+    /// <summary>The reason why gache cannot store a string for which <see cref="PackedValue.Is"/> holds.</summary>
+    public const string PackedString = "gache cannot store this string, because it looks like the internal encoding of a hash or a list";
+
+    /// <summary>A script passes fewer than 8,000 arguments to a command.</summary>
+    private const int MaxEntryFields = 3_990;
+
+    /// <summary>The limits of a node with ample memory, at the latest feature level.</summary>
+    public static TargetLimits Highest { get; } = new(StoreLimits.MaxValueBytes, takesLongKeys: true);
+
+    /// <summary>Says whether the cluster has JSON turned on. It is asked at the first document.</summary>
+    public Lazy<bool> TakesDocuments { get; init; } = new(value: true);
+
+    /// <summary>Returns the key with items that throw a <see cref="BadKeyException"/> where the key breaks a limit.</summary>
+    public SourceKey Check(SourceKey key) => key with { Items = CheckedItems(key) };
+
+    /// <summary>Returns why gache can have no key with this name, or null.</summary>
+    public string? FaultOfName(int database, byte[] name) => database switch
+    {
+        < 0 or >= Databases.Count => $"gache has only the databases 0 to {Databases.Count - 1}",
+        _ when name.Length > Databases.MaxNameBytes(database, takesLongKeys) =>
+            $"the key has {name.Length} bytes, but gache accepts at most {Databases.MaxNameBytes(database, takesLongKeys)}",
+        0 when ReservedKeys.IsReserved(name) => "this prefix is reserved for gache's own data",
+        _ => null,
+    };
+
+    /// <summary>Returns why an argument of this length can be neither a key nor a value, or null.</summary>
+    public string? FaultOfArgument(int bytes) => bytes > Math.Max(maxValueBytes, Databases.MaxNameBytes(0, takesLongKeys))
+        ? $"a value has {bytes} bytes, but the cluster accepts at most {maxValueBytes} in one write"
+        : null;
+
+    private IEnumerable<KeyItem> CheckedItems(SourceKey key)
+    {
+        if (FaultOfName(key.Database, key.Name) is { } fault) throw new BadKeyException(fault);
+        if (key.Type == ValueKind.Json && !TakesDocuments.Value) throw new BadKeyException(MissingCommands.JsonIsOff);
+        bool isString = key.Type == ValueKind.String;
+        long maxBytes = isString && maxValueBytes >= StoreLimits.ReleasedMaxValueBytes ? StoreLimits.MaxStringBytes : maxValueBytes;
+        long stringBytes = 0;
+        foreach (KeyItem item in key.Items)
+        {
+            if (item.Values.Length / 2 > MaxEntryFields) throw new BadKeyException($"a stream entry has more than {MaxEntryFields} fields");
+            long bytes = 0;
+            if (item.Kind == KeyItemKind.Entry) foreach (byte[] value in item.Values.AsSpan(1)) bytes += value.Length;
+            else foreach (byte[] value in item.Values) bytes = Math.Max(bytes, value.Length);
+            if (key.Type == ValueKind.Json) bytes = DocumentText.Of(item).Length;
+            bool isFirst = stringBytes == 0;
+            if (isString) bytes = stringBytes += bytes;
+            if (bytes > maxBytes)
+            {
+                bool fitsNoNode = bytes > (isString ? StoreLimits.MaxStringBytes : StoreLimits.MaxValueBytes);
+                string advice = fitsNoNode ? "split the value" : "start the nodes with a larger --max-value";
+                throw new BadKeyException(
+                    $"a value has {bytes} bytes{(isFirst ? "" : " or more")}, but the cluster accepts at most {maxBytes}: {advice}");
+            }
+
+            if (isString && isFirst && PackedValue.Is(item.Values[0])) throw new BadKeyException(PackedString);
+            yield return item;
+        }
+    }
+}
