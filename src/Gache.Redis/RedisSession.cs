@@ -3,7 +3,6 @@ using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
-using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;

@@ -89,19 +89,21 @@ public sealed class RoomsTests
     }
 
     /// <summary>The order is that of the table in the project's design page. Each folder may use those before it.</summary>
-    [Fact]
-    public void Folders_of_the_Redis_front_end_use_each_other_in_one_direction()
+    [Theory]
+    [InlineData("Node")]
+    [InlineData("Redis")]
+    public void Folders_of_a_project_use_each_other_in_one_direction(string project)
     {
-        string design = Repository.Read("src/Gache.Redis/DESIGN.md");
+        string design = Repository.Read($"src/Gache.{project}/DESIGN.md");
         string[] folders = [.. Regex.Matches(design, @"^\| `(\w+)/` \|", RegexOptions.Multiline).Select(row => row.Groups[1].Value)];
 
-        foreach (string file in Repository.Files("*.cs", "src/Gache.Redis"))
+        foreach (string file in Repository.Files("*.cs", $"src/Gache.{project}"))
         {
             if (file.Split('/') is not [_, _, string folder, _, ..]) continue; // host, session and table join the folders
             Assert.Contains(folder, folders);
             string code = Repository.Read(file);
             foreach (string later in folders.SkipWhile(one => one != folder).Skip(1))
-                Assert.False(Regex.IsMatch(code, $@"\bRedis\.{later}\b"), $"{file} must not use the folder {later}");
+                Assert.False(Regex.IsMatch(code, $@"\b{project}\.{later}\b"), $"{file} must not use the folder {later}");
         }
     }
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Watches;
-using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Raft;

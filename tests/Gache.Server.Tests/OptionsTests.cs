@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Net;
+using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Server.Options;

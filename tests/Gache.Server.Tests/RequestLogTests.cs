@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Replication;
 using Gache.Server.Http.Requests;

@@ -1,5 +1,4 @@
 using System.Net;
-using Gache.Node.Clients;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Access;

@@ -54,7 +54,7 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
     }
 
     /// <summary>The answer to a wrong login.</summary>
-    public Declined WrongLogin => keeper.HasKey ? Refused.Ended : Required is null ? Refused.WrongPair : Refused.WrongPassword;
+    public Declined WrongLogin => keeper.HasKey ? EndedRights.OfLogin : Required is null ? Refused.WrongPair : Refused.WrongPassword;
 
     /// <summary>The number of slow hashes that logins have needed.</summary>
     public int SlowHashes => Volatile.Read(ref slowHashes);

@@ -176,11 +176,6 @@ internal sealed class Grant
             ? next
             : null;
 
-    /// <summary>
-    /// Returns true if a permit belongs to a login that is still valid. If that permit has ended, the user's rights have changed.
-    /// </summary>
-    public static bool HasLogin(Permit permit) => permit is OnePermit { Grant: { HasEnded: false } or { IsOpen: true } };
-
     // Code that uses the rights may look at the token later. A source without a timer or a wait handle holds nothing that must be disposed.
 #pragma warning disable CA1001
     private sealed class OnePermit(Grant grant, AccessUser user) : Permit
@@ -203,6 +198,8 @@ internal sealed class Grant
         public override bool IsInDoubt => grant.keeper is { IsBehind: true };
 
         public override bool SeesReservedKeys => grant.IsOpen;
+
+        public override bool HasLogin => !grant.HasEnded || grant.IsOpen;
 
         public override ValueTask<bool> HoldsAsync() =>
             grant.keeper is { IsBehind: true } behind ? CatchUpAsync(behind) : new(!ended.IsCancellationRequested);

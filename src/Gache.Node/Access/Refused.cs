@@ -7,12 +7,6 @@ namespace Gache.Node.Access;
 /// <summary>The answers to clients that lack the rights for a request. They never say whether a key exists.</summary>
 internal static class Refused
 {
-    /// <summary>Says that a login is not valid, or not any more. Unknown, revoked and expired tokens get the same answer.</summary>
-    public static readonly Declined Ended = new(
-        ProblemTable.LoginUnknown,
-        "the user name, token or password is not valid: it was mistyped, revoked or replaced, or it has expired. "
-        + "An administrator can create a new token with gache access token NAME. If the cluster has lost all its data, run gache restore");
-
     /// <summary>Says that a login is not valid, in the words of Redis.</summary>
     public static readonly Declined WrongPair = new(ProblemTable.LoginUnknown, "invalid username-password pair or user is disabled.");
 
@@ -37,17 +31,10 @@ internal static class Refused
     public static readonly Declined Busy = new(
         ProblemTable.Overloaded, "too many logins are waiting, because other clients are sending wrong passwords: try again");
 
-    private static readonly Declined Changed = new(
-        ProblemTable.AccessChanged,
-        "the permissions of this user changed during the request: retry the request");
-
     private static readonly Declined Required = new(
         ProblemTable.LoginRequired,
         "this request needs a login: use curl -u NAME with a token or password, or the header Authorization: Bearer TOKEN. "
         + "For the --requirepass password, use the user name 'default'. An administrator can create a user with gache access add NAME");
-
-    /// <summary>Returns the answer to a request whose permit ended while it was under way.</summary>
-    public static Declined OfEnded(Permit permit) => Grant.HasLogin(permit) ? Changed : Ended;
 
     /// <summary>Returns the answer to a client that lacks rights for a key, or for the keys with a prefix.</summary>
     public static Declined OfKeys(Grant grant, Rights rights) => Of(grant, rights switch
@@ -91,7 +78,7 @@ internal static class Refused
         return both;
     }
 
-    private static Declined Of(Grant grant, string words) => grant.HasEnded ? Ended
+    private static Declined Of(Grant grant, string words) => grant.HasEnded ? EndedRights.OfLogin
         : grant.IsAnonymous ? Required
         : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}. An administrator can grant this with "
             + (grant.User.Rules is null ? "gache access add" : "ACL SETUSER"));

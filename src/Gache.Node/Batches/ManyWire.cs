@@ -1,4 +1,6 @@
 using Gache.Cluster.Calls;
+using Gache.Node.Clients;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

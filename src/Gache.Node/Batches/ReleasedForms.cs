@@ -1,3 +1,4 @@
+using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.Reads;
 using Gache.Store.Scans;

@@ -1,14 +1,10 @@
 using Gache.Commands;
 using Gache.Node.Access;
-using Gache.Node.Commands.Compat;
 using Gache.Node.Problems;
-using Gache.Node.Tracking;
-using Gache.Replication;
+using Gache.Node.Requests;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
-using Gache.Replication.Reads;
 using Gache.Store.Commands;
-using Gache.Store.Items;
 
 namespace Gache.Node.Batches;
 
@@ -106,7 +102,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
             }
 
             hasRefused = one.MayLeadToLaterOnes;
-            one.Fail(isWritten ? new(ProblemTable.Timeout, "your permissions changed before the reply was sent") : Refused.OfEnded(last!));
+            one.Fail(isWritten ? new(ProblemTable.Timeout, "your permissions changed before the reply was sent") : EndedRights.Of(last!));
         }
     }
 
@@ -124,140 +120,4 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
 
     /// <summary>Forgets the result, so that the operation is executed again.</summary>
     public virtual void Reopen() => (Result, failure, IsDone, WaitsBecause, LacksMemory) = (default, null, false, null, false);
-}
-
-/// <summary>How an operation ended.</summary>
-internal enum ShardResultKind : byte
-{
-    /// <summary>The operation was not executed, because the answer is full or took too long. The caller asks again.</summary>
-    Deferred,
-
-    /// <summary>A command was executed, or declined by apply.</summary>
-    Written,
-
-    /// <summary>A key was read.</summary>
-    Read,
-
-    /// <summary>The operation was refused.</summary>
-    Refused,
-
-    /// <summary>The values of joined reads exceed <see cref="ManyLimits.MaxJoinedBytes"/>.</summary>
-    TooLarge,
-
-    /// <summary>A call was executed, or refused for good. The value is its reply.</summary>
-    Replied,
-
-    /// <summary>A call has changed nothing, and must be split because the shard does not serve all of its keys.</summary>
-    MustSplit,
-
-    /// <summary>A leader of an earlier version finds a transaction on strings too long. The client's node must compute it.</summary>
-    MustCompute,
-
-    /// <summary>A call has changed nothing, and takes too long for the leader's step. It must come again as a long request.</summary>
-    MustRunLong,
-
-    /// <summary>The first try of a blocking command has not run, because older commands wait for the same items.</summary>
-    MustQueue,
-
-    /// <summary>A call has changed nothing, because it would remove items that are due to blocked commands. It comes again soon.</summary>
-    MustYield,
-}
-
-/// <summary>The result of an operation.</summary>
-/// <param name="Kind">How the operation ended.</param>
-/// <param name="Answer">The answer of the replica. For a read it has the revision, and whether the key exists.</param>
-/// <param name="Value">The value of a read, in memory of its own.</param>
-/// <param name="ExpiresInMilliseconds">The time until a read key expires; null if it never does, or if its node cannot tell.</param>
-internal readonly record struct ShardResult(
-    ShardResultKind Kind, WriteAnswer Answer = default, ReadOnlyMemory<byte> Value = default, ulong? ExpiresInMilliseconds = null)
-{
-    /// <summary>See <see cref="ReadAnswer.Collection"/>.</summary>
-    public CollectionSize? Collection { get; init; }
-
-    /// <summary>True if a read has found a collection, and has no packed form of it.</summary>
-    public bool IsUnpacked => Collection is not null && Value.IsEmpty;
-
-    /// <summary>True if the reply is an error after which a retry may succeed. Only code for earlier versions gives such replies.</summary>
-    public bool IsTemporary { get; init; }
-
-    /// <summary>True if the operation waits for load or a large command that refused it. Its next try gets the whole time.</summary>
-    public bool HasNewTimeout { get; init; }
-
-    /// <summary>The keys that the call of a tracking client has used; null if they are not known.</summary>
-    public KeyReport? Report { get; init; }
-
-    /// <summary>The kinds of the errors in the reply; null if all are ordinary, or if a released leader has sent it.</summary>
-    public ReplyKinds? Kinds { get; init; }
-
-    /// <summary>True if a released leader has sent the reply, so that its errors have only texts.</summary>
-    public bool LacksKinds { get; init; }
-
-    /// <summary>True if a call has changed keys.</summary>
-    public bool HasChanged { get; init; }
-
-    /// <summary>True if a call has found that one of its watched keys has changed.</summary>
-    public bool HasWatchedChanged { get; init; }
-
-    /// <summary>The change of the connection's mark, which a leader reports to the client's node; 0 for none.</summary>
-    public int MarkedBytes { get; init; }
-
-    /// <summary>True if the operation was refused, but may have had an effect.</summary>
-    public bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
-
-    /// <summary>True if the operation was refused for lack of places or of memory.</summary>
-    public bool IsOverloaded => Answer.Refusal is { Code: RefusalCode.Overloaded };
-
-    /// <summary>True if the operation was refused because the replica's queue is full. Only the text travels between nodes.</summary>
-    public bool FoundQueueFull => IsOverloaded && Answer.Refusal!.Detail == Refusal.QueueIsFull.Detail;
-
-    /// <summary>True if the shard has executed the operation, or has said that it runs a large command.</summary>
-    public bool ShowsProgress =>
-        Kind is not (ShardResultKind.Deferred or ShardResultKind.Refused) || Answer.Refusal is { Code: RefusalCode.Busy };
-
-    /// <summary>True if the leader has handed a call back, because the client's node must execute it in another way.</summary>
-    public bool IsHandedBack =>
-        Kind is ShardResultKind.MustSplit or ShardResultKind.MustCompute or ShardResultKind.MustRunLong or ShardResultKind.MustYield;
-
-    /// <summary>True if the shard's level or its leader's version is too old to execute a call.</summary>
-    public bool NeedsCompat => Kind == ShardResultKind.MustCompute || Answer.Refusal is { Code: RefusalCode.MemberTooOld };
-
-    /// <summary>The error that is the whole reply of a call; null for any other result.</summary>
-    public RespError? ReplyError => Kind == ShardResultKind.Replied ? ErrorAt(ReplyKinds.WholeReply, Value.Span) : null;
-
-    /// <summary>Returns the error in a place of the reply, with its kind; null if no error is there.</summary>
-    /// <param name="place">See <see cref="ReplyKinds"/>.</param>
-    /// <param name="part">The part of the reply in that place.</param>
-    public RespError? ErrorAt(int place, ReadOnlySpan<byte> part) => Replies.ErrorOf(part) is not { } text ? null
-        : LacksKinds ? ReleasedErrors.Read(text)
-        : Kinds?.ErrorAt(place, text) ?? new RespError(ErrorKind.Ordinary, text);
-
-    /// <summary>Returns the result of a call that is refused for good.</summary>
-    public static ShardResult Error(RespError error) =>
-        new(ShardResultKind.Replied, Value: Replies.Error(error.Text)) { Kinds = ReplyKinds.Add(null, ReplyKinds.WholeReply, error) };
-
-    /// <summary>Returns the result of a call that must yield to the turns up to a number. Its answer has that number.</summary>
-    public static ShardResult Yielding(long lastTurn) => new(ShardResultKind.MustYield, new WriteAnswer(null, Number: lastTurn));
-
-    /// <summary>Returns the result of a call that may have had an effect.</summary>
-    public static ShardResult Unknown(string detail) => Refused(new Refusal(RefusalCode.Timeout, detail));
-
-    /// <summary>Returns the result of a command.</summary>
-    public static ShardResult Of(WriteAnswer answer) =>
-        new(answer.Refusal is null ? ShardResultKind.Written : ShardResultKind.Refused, answer);
-
-    /// <summary>Returns the result of a refused operation.</summary>
-    public static ShardResult Refused(Refusal refusal) => Of(new WriteAnswer(refusal));
-
-    /// <summary>Returns the result of a read. It copies the value.</summary>
-    public static ShardResult Of(in ReadAnswer read) => read.Refusal is { } refusal
-        ? Refused(refusal)
-        : new ShardResult(ShardResultKind.Read, new(null, read.Revision, read.IsFound), read.Value.ToArray(), read.ExpiresInMilliseconds)
-        {
-            Collection = read.Collection,
-        };
-
-    /// <summary>True if the operation was surely not executed, and may succeed at another node or in a moment.</summary>
-    public bool MayGoElsewhere => Kind == ShardResultKind.Deferred || HasNewTimeout
-        || Answer.Refusal is { Code: RefusalCode.NotLeader or RefusalCode.NotServed or RefusalCode.NotServing or RefusalCode.ShuttingDown }
-        || Answer.Refusal is { Code: RefusalCode.Superseded or RefusalCode.NoLeader };
 }

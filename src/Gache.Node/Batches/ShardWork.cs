@@ -1,3 +1,4 @@
+using Gache.Node.Clients;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;

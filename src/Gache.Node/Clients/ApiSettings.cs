@@ -1,8 +1,6 @@
 using Gache.Commands;
 using Gache.Log.Files;
 using Gache.Node.Access;
-using Gache.Node.Batches;
-using Gache.Node.Commands.Admission;
 using Gache.Node.Saves;
 using Gache.Primitives;
 using Gache.Primitives.Keys;

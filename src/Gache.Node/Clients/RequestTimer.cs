@@ -1,3 +1,5 @@
+using Gache.Node.Access;
+
 namespace Gache.Node.Clients;
 
 /// <summary>Measures requests of all protocols, and decides which of them get a log line.</summary>

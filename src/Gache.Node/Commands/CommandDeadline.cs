@@ -1,6 +1,6 @@
-using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Commands.Admission;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 

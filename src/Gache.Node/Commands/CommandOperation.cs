@@ -5,6 +5,7 @@ using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Commands.Admission;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;

@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
+using Gache.Node.Commands.Searching;
 using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Store.Effects;
@@ -51,7 +52,7 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     public LeaderSurvival? Survival { get; set; }
 
     /// <summary>Runs the searches that outlast their first slice; null in a node that answers none.</summary>
-    public Indexes.SearchScheduler? Searches { get; init; }
+    public SearchScheduler? Searches { get; init; }
 
     /// <summary>Stops the long script that runs at this node.</summary>
     public ScriptKill LongScript { get; } = new();

@@ -1,5 +1,6 @@
 using Gache.Cluster.Slots;
 using Gache.Node.Batches;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 

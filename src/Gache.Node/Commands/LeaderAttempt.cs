@@ -1,6 +1,7 @@
 using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Commands.Admission;
 using Gache.Node.Commands.Compat;
 using Gache.Node.Requests;

@@ -1,5 +1,5 @@
 using Gache.Commands;
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Replication;
 using Gache.Store.Scans;

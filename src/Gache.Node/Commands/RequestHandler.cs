@@ -57,7 +57,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         ends = logged.Kind switch
         {
             ReceiptKind.Executed => RequestWire.ReadEnds(logged.Content, calls) ?? ends,
-            ReceiptKind.NotExecuted => [.. calls.Select(_ => ends is [{ IsUnknown: false } why] ? why : RequestWire.NoEffect)],
+            ReceiptKind.NotExecuted => [.. calls.Select(_ => ends is [{ IsUnknown: false } why] ? why : ShardResult.NoEffect)],
             _ => ends,
         };
         for (int i = 0; i < Math.Min(ends.Length, calls.Count); i++) calls[i].Options.Mark?.Note(ends[i].MarkedBytes);

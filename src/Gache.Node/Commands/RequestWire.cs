@@ -4,8 +4,8 @@ using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.Commands.Scripts;
 using Gache.Commands.Scripts.Functions;
-using Gache.Node.Batches;
-using Gache.Node.Tracking;
+using Gache.Node.Clients;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store;
@@ -72,10 +72,6 @@ internal static class RequestWire
     private const uint NewMarkBit = 1u << 31; // of a call's largest value: a mark follows. Only from feature level 10 on
     private const uint SameMarkBit = 1u << 30; // instead: the call has the mark of the call before it
     private const int BytesOfEnd = 2 + sizeof(uint);
-
-    /// <summary>The result of a call that surely had no effect, although a leader may have seen it.</summary>
-    public static readonly ShardResult NoEffect = ShardResult.Refused(
-        new Refusal(RefusalCode.Superseded, "leadership changed, and the command had no effect. Try again"));
 
     private static readonly ShardResult ReplyLost = ShardResult.Refused(
         new Refusal(RefusalCode.LeadershipLost, "the command was executed, but its long reply was lost when the leader failed"));
@@ -229,9 +225,9 @@ internal static class RequestWire
             bool fits = bytes <= free && (i <= lastChange || bytes <= capacityOfReads);
             if (fits) free -= bytes;
             if (!whole.HasChanged) capacityOfReads = fits ? capacityOfReads - bytes : -1;
-            ref readonly ShardResult substitute = ref whole.HasChanged ? ref ReplyLost : ref NoEffect;
+            ref readonly ShardResult substitute = ref whole.HasChanged ? ref ReplyLost : ref ShardResult.NoEffect;
             ref readonly ShardResult end = ref fits || whole.Kind != ShardResultKind.Replied ? ref whole : ref substitute;
-            if (end.Kind == ShardResultKind.MustYield && !fits) end = ref NoEffect;
+            if (end.Kind == ShardResultKind.MustYield && !fits) end = ref ShardResult.NoEffect;
             writer.WriteByte((byte)end.Kind);
             if (end.Kind == ShardResultKind.MustYield) writer.WriteUInt64((ulong)end.Answer.Number);
             if (end.Answer.Refusal is { } refusal)

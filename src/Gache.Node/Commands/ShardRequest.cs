@@ -1,10 +1,9 @@
 using Gache.Commands;
 using Gache.Commands.Indexes;
 using Gache.Commands.Scripts;
-using Gache.Node.Batches;
 using Gache.Node.Commands.Blocked;
-using Gache.Node.Indexes;
-using Gache.Node.Tracking;
+using Gache.Node.Commands.Searching;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -133,7 +132,7 @@ internal sealed class ShardRequest : StoreRequest
 
         // If the outcome is unknown, that concerns only the calls that have changed keys.
         ShardResult refused = ShardResult.Refused(refusal);
-        for (int i = 0; i < ends.Length; i++) ends[i] = !refused.IsUnknown || ends[i].HasChanged ? refused : RequestWire.NoEffect;
+        for (int i = 0; i < ends.Length; i++) ends[i] = !refused.IsUnknown || ends[i].HasChanged ? refused : ShardResult.NoEffect;
         return ends;
     }
 

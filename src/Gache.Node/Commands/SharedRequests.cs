@@ -1,6 +1,7 @@
 using Gache.Cluster.Routing;
 using Gache.Commands;
 using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;

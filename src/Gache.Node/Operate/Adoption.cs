@@ -1,6 +1,5 @@
 using Gache.Cluster;
 using Gache.Cluster.Slots;
-using Gache.Node.Access;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
@@ -248,7 +247,7 @@ internal sealed class Adoption(
 
     private async Task<PartResult> AskAsync(AdoptionPart part)
     {
-        if (!await permit.HoldsAsync().ConfigureAwait(false)) return new PartResult(0, null, Refused.OfEnded(permit));
+        if (!await permit.HoldsAsync().ConfigureAwait(false)) return new PartResult(0, null, EndedRights.Of(permit));
         LeaderPlace place = await router.AwaitLeaderAsync(own, part.Of, gone).ConfigureAwait(false);
         return await (place.IsHere ? ExecuteAsync(part) : askLeader(place, part)).ConfigureAwait(false);
     }

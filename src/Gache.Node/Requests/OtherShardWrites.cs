@@ -1,5 +1,4 @@
 using Gache.Cluster.Slots;
-using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

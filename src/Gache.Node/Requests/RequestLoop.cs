@@ -1,6 +1,4 @@
 using Gache.Cluster.Slots;
-using Gache.Node.Access;
-using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication;
@@ -62,7 +60,7 @@ internal sealed class RequestLoop(Router router, Action<Action> handOver)
         async ValueTask<Attempt<(T?, RequestFailure?)>> TryAsync(bool _)
         {
             (ClusterPeer? peer, Declined? nowhere) = router.Find(own, slot);
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return Failed(new RequestFailure(Refused.OfEnded(permit)));
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return Failed(new RequestFailure(EndedRights.Of(permit)));
             if (nowhere is not null) return Failed(RequestFailure.OfNoLeader(nowhere));
             (T? answer, Refusal? refusal) = await ask(peer).ConfigureAwait(false);
             return refusal is null ? new((answer, null)) : Failed(RequestFailure.Of(refusal, followsLeader || peer is not null));

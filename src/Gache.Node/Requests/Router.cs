@@ -4,8 +4,6 @@ using Gache.Cluster.Gossip;
 using Gache.Cluster.Gossip.Records;
 using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
-using Gache.Node.Batches;
-using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication;
@@ -336,12 +334,12 @@ internal sealed class Router
         int writes = areWrites.AsSpan().Count(true);
         (ShardResult[] ends, Receipt logged) = await WriteInTermAsync(own, peer, send, time, writes, gone).ConfigureAwait(false);
         if (logged.Kind == ReceiptKind.Unknown) return ends;
-        if (ends.Length < areWrites.Length) return Array.ConvertAll(areWrites, _ => ends is [var why] ? why : RequestWire.NoEffect);
+        if (ends.Length < areWrites.Length) return Array.ConvertAll(areWrites, _ => ends is [var why] ? why : ShardResult.NoEffect);
         if (WriteResults.Read(logged.Content.Span, writes) is not { } answers) return ends;
         for (int i = 0, position = 0; i < ends.Length; i++)
         {
             WriteAnswer? answer = areWrites[i] ? answers[position++] : null;
-            if (ends[i].IsUnknown) ends[i] = answer is { } applied ? ShardResult.Of(applied) : RequestWire.NoEffect;
+            if (ends[i].IsUnknown) ends[i] = answer is { } applied ? ShardResult.Of(applied) : ShardResult.NoEffect;
         }
 
         return ends;

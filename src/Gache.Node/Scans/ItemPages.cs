@@ -1,6 +1,5 @@
 using Gache.Commands;
 using Gache.Commands.Types;
-using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
@@ -58,7 +57,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
             };
             CommandOperation operation = new CommandOperation().Begin(permit, call);
             await runner.RunAloneAsync(own, operation, query.Level, settings.RedisTimeout, gone).ConfigureAwait(false);
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, EndedRights.Of(permit));
             if (!operation.IsDone) return (null, operation.WaitsBecause ?? NoAnswer);
             if (operation.Failure is { } failure) return (null, failure);
             if (operation.Error is { } error)

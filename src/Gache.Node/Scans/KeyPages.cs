@@ -1,5 +1,6 @@
-using Gache.Node.Access;
 using Gache.Node.Batches;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
@@ -49,7 +50,7 @@ internal sealed class KeyPages(Permit permit, ManyWork work, Router places, ISha
             };
             Inspected<ScanPage>[] answers =
                 await Task.WhenAll(asked.Select(place => work.ScanAsync(permit, own, place.Peer, query))).ConfigureAwait(false);
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new RequestFailure(Refused.OfEnded(permit));
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new RequestFailure(EndedRights.Of(permit));
             Refusal? refusal = answers[0].Seen?.Passed?.Contains(from.Slot) is true ? ManyWork.NotServed(from.Slot) : answers[0].Refusal;
             for (int i = 0; i < answers.Length; i++)
                 if (answers[i].Seen is { } page) merge.Add(NameOf(asked[i]), from, page);

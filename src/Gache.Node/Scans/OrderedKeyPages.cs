@@ -1,5 +1,6 @@
-using Gache.Node.Access;
 using Gache.Node.Batches;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
@@ -35,7 +36,7 @@ internal sealed class OrderedKeyPages(Permit permit, ManyWork work, Router route
             Inspected<OrderedPage>[] answers = await Task
                 .WhenAll(asked.Select(one => work.ScanAsync(permit, own, one.Leader.Peer, one.Slot, query)))
                 .ConfigureAwait(false);
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new RequestFailure(Refused.OfEnded(permit));
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new RequestFailure(EndedRights.Of(permit));
             for (int i = 0; i < answers.Length; i++)
             {
                 if (answers[i].Seen is { } page) merge.Add(page);

@@ -1,7 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Node.Batches;
-using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -125,7 +124,7 @@ internal sealed class PrefixDeletion(
         // This slice leaves no receipt. So the log tells only that an entry of a later term is applied.
         if (logged.Kind != ReceiptKind.NotExecuted) return ends[0];
         HasLostSlice |= ends is [{ IsUnknown: true }];
-        return RequestWire.NoEffect;
+        return ShardResult.NoEffect;
 
         Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until) =>
             SendTaggedAsync(new TermTicket(Id: default, ticket?.Term ?? 0), until);

@@ -6,6 +6,7 @@ using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Admission;
+using Gache.Node.Commands.Searching;
 using Gache.Node.Indexes;
 using Gache.Node.Operate;
 using Gache.Node.Requests;
@@ -59,7 +60,7 @@ internal class NodeParts
             Clock = timer.ExactClock,
             Random = runtime.Random,
             Top = Top,
-            Searches = new(Router, runtime, settings.Memory, () => Commands!),
+            Searches = new(Router, runtime.Searches, runtime.Threads.Scheduler, runtime.Processors, settings.Memory, () => Commands!),
         };
         SpareMemory = settings.ConnectionMemory?.Part(long.MaxValue);
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log, SpareMemory);

@@ -69,7 +69,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         (AccessDocument before, AccessDocument after) = (AccessDocument.Empty, AccessDocument.Empty);
         (ulong revision, Declined? why) = await Keeper.ChangeAsync(document =>
         {
-            if (permit.Ended.IsCancellationRequested) return (null, Refused.OfEnded(permit));
+            if (permit.Ended.IsCancellationRequested) return (null, EndedRights.Of(permit));
             if (!session.Deadline.MayStart())
                 return (null, new Declined(ProblemTable.Overloaded, "the command took too long; nothing was changed"));
             (AccessDocument? next, string? fault) =

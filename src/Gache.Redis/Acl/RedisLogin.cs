@@ -4,6 +4,7 @@ using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Problems;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 using Gache.Store;
@@ -107,7 +108,7 @@ internal sealed class RedisLogin(
         grant = Grant.Nobody;
         return Denied;
 
-        static string? ErrorOf(Grant grant) => grant.HasEnded ? $"NOAUTH {Refused.Ended.Detail}" : null;
+        static string? ErrorOf(Grant grant) => grant.HasEnded ? $"NOAUTH {EndedRights.OfLogin.Detail}" : null;
     }
 
     /// <summary>Logs in with a token or a password.</summary>
@@ -167,7 +168,7 @@ internal sealed class RedisLogin(
         Permit present = grant.Present; // it ends if the user gets other rules during the checks
         if (grant.User.Rules is { } rules && !command.IsForAll)
         {
-            error = grant.HasEnded ? RedisErrors.Of(Refused.Ended)
+            error = grant.HasEnded ? RedisErrors.Of(EndedRights.OfLogin)
                 : IsRuled(command, rules) && rules.Check(command, args) is { } denial ? ErrorOf(denial, command, args, grant)
                 : args.Length > Databases.MaxNameBytes(invocation.Database) ? CheckLongKeys(invocation, levels)
                 : null;

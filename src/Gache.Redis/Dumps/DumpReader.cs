@@ -1,7 +1,7 @@
 using System.Text;
 using Gache.Commands;
 using Gache.Commands.Scripts.Functions;
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Redis.Keyspace;
 using Gache.Redis.Scripts;

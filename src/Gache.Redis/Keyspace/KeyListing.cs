@@ -178,7 +178,7 @@ internal sealed class KeyListing
             (Page page, RequestFailure? stop) = isOfAllShards
                 ? await ReadAllShardsAsync(permit, own, prefix, begin, bounds).ConfigureAwait(false)
                 : await ReadOwnShardAsync(permit, own, prefix, begin, bounds, part).ConfigureAwait(false);
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new((Empty, RedisErrors.Of(Refused.OfEnded(permit))));
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new((Empty, RedisErrors.Of(EndedRights.Of(permit))));
             if (stop is null) return new((page.Next.Slot > span.Last ? page with { Next = ScanPosition.End } : page, null));
 
             ShardResult end = stop.Refusal is null ? default : session.Deadline.RetryIfBusy(ShardResult.Refused(stop.Refusal));

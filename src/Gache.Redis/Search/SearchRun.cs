@@ -2,7 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Indexes;
 using Gache.Node.Access;
 using Gache.Node.Commands;
-using Gache.Node.Indexes;
+using Gache.Node.Commands.Searching;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;

@@ -1,5 +1,4 @@
 using Gache.Commands;
-using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Problems;

@@ -4,6 +4,7 @@ using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Redis.Acl;
 using Gache.Redis.Scripts;

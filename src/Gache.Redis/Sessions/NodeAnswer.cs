@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Redis.Acl;
 using Gache.Replication.Node;
@@ -174,7 +175,7 @@ internal static class NodeAnswer
         if (permit is not null && needs != Rights.Write && !isSubscription && !await permit.HoldsAsync().ConfigureAwait(false))
         {
             return (needs & Rights.Write) == 0
-                ? Fail(RedisErrors.Of(Refused.OfEnded(permit)), isUnknown: false)
+                ? Fail(RedisErrors.Of(EndedRights.Of(permit)), isUnknown: false)
                 : Fail(RedisErrors.UnknownBecause("your permissions changed before the reply was sent"), isUnknown: true);
         }
 

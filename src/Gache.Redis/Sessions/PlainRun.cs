@@ -6,6 +6,7 @@ using Gache.Commands.Types.Documents;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Redis.Acl;
 using Gache.Replication;

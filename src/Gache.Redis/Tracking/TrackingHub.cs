@@ -1,7 +1,5 @@
 using Gache.Commands;
-using Gache.Node.Batches;
 using Gache.Node.Requests;
-using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication.History;
 using Gache.Replication.Node;

@@ -1,9 +1,8 @@
 using Gache.Node.Access;
-using Gache.Node.Batches;
 using Gache.Node.Clients;
+using Gache.Node.Commands;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
-using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Top;
 using Gache.Primitives;
@@ -190,7 +189,7 @@ internal sealed partial class Dispatcher
         else if (isKey && node.Access is { } copy && LoginHeader.Read(context) is { } login)
         {
             if (copy.IsCatchingUpTo(login.Document) && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, copy, login.Document);
-            if (copy.Find(login) is not { } known) return Refused.Ended.SendAsync(context);
+            if (copy.Find(login) is not { } known) return EndedRights.OfLogin.SendAsync(context);
             grant = known;
         }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;

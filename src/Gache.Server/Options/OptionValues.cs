@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Gache.Log;
+using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Text;
-using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Server.Hosting.Clients;

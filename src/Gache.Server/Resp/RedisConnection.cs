@@ -4,7 +4,6 @@ using System.Net;
 using System.Net.Sockets;
 using Gache.Commands;
 using Gache.Node.Access;
-using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Redis;

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Gache.Commands;
-using Gache.Node.Commands.Compat;
+using Gache.Node.Problems.Compat;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Transfer.Model;

@@ -2,8 +2,8 @@ using System.Text;
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Commands.Tests;
-using Gache.Node.Batches;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Admission;
@@ -109,7 +109,7 @@ public sealed class RequestWireTests
     {
         ReadOnlyMemory<byte> request = RequestWire.Encode(RandomRequest(new Random(2)));
         IReadOnlyList<CommandCall> atLeader = Read(request)!.Calls, atFollower = Read(request)!.Calls;
-        ShardResult[] ends = [.. atLeader.Select(static _ => RequestWire.NoEffect)];
+        ShardResult[] ends = [.. atLeader.Select(static _ => ShardResult.NoEffect)];
         atLeader[^1].RunMicroseconds = 12_345;
         byte[] plain = RequestWire.Encode(ends).ToArray(), timed = RequestWire.Encode(ends, timed: atLeader).ToArray();
 

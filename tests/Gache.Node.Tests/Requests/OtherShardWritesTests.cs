@@ -1,7 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Cluster.Tests.Calls;
-using Gache.Node.Batches;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;

@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Node.Access;
+using Gache.Node.Problems;
 using Gache.Replication.Node;
 using Gache.Store;
 using Xunit;
@@ -75,7 +76,7 @@ public sealed class GrantTests
 
         AccessRules less = AccessRules.After(more, SecuredNode.With(("ann", small), ("bob", small)), Now);
         Assert.True(permit.Ended.IsCancellationRequested);
-        Assert.Equal("access-changed", Refused.OfEnded(permit).Problem.Code); // to send the request again is enough
+        Assert.Equal("access-changed", EndedRights.Of(permit).Problem.Code); // to send the request again is enough
         Assert.Same(ann, less.Find(SecuredNode.TokenOf("ann")));
         Permit after = ann.For(Rights.Read, "a/1"u8)!;
         Assert.False(after.Ended.IsCancellationRequested);
@@ -85,7 +86,7 @@ public sealed class GrantTests
         AccessRules.After(less, AccessDocument.Empty, Now);
         Assert.True(ann.HasEnded);
         Assert.Null(ann.For(Rights.Read, "a/1"u8));
-        Assert.Equal("login-unknown", Refused.OfEnded(after).Problem.Code);
+        Assert.Equal("login-unknown", EndedRights.Of(after).Problem.Code);
     }
 
     [Fact]
@@ -96,7 +97,7 @@ public sealed class GrantTests
         AccessRules closed = AccessRules.After(open, AccessDocument.Empty, Now);
         Assert.True(permit.Ended.IsCancellationRequested);
         Assert.Null(closed.Anyone.For(Rights.Read, "a"u8));
-        Assert.Equal("access-changed", Refused.OfEnded(permit).Problem.Code); // no token is wrong: there is none
+        Assert.Equal("access-changed", EndedRights.Of(permit).Problem.Code); // no token is wrong: there is none
     }
 
     [Fact]

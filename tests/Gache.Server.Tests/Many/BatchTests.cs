@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Gache.Node.Access;
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Replication;
 using Gache.Server.Tests.Access;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Text;
 using Gache.Commands;
-using Gache.Node.Batches;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Reads;
 using Gache.Store;

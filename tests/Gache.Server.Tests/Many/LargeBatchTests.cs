@@ -1,4 +1,4 @@
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Server.Http.Many;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Scans;
 using Gache.Replication;
 using Gache.Store;

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Gache.Cluster.Calls;
 using Gache.Node.Batches;
+using Gache.Node.Clients;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Commands;

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using CsCheck;
 using Gache.Cluster.Calls;
 using Gache.Node.Batches;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Proposals;

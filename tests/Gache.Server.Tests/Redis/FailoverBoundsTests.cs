@@ -1,9 +1,9 @@
 using System.Text;
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
-using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Reads;
 using Gache.Store.Effects;

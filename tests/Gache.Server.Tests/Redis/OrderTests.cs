@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using Gache.EndToEnd.Harness;
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Tests;

@@ -1,6 +1,6 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Replication;
 using Gache.Tests;
 using Xunit;

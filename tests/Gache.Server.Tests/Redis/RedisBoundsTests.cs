@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Gache.EndToEnd.Harness;
-using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Replication;
 using Gache.Server.Resp;

@@ -191,7 +191,10 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         var memory = new ByteBudget(long.MaxValue / 2);
         var runtime = new NodeRuntime(SystemThreads.Instance, Random.Shared, static () => 0, static _ => true, static () => 0);
         CommandParts? parts = null;
-        parts = new CommandParts(memory, NullLogger.Instance) { Searches = new(router, runtime, memory, () => parts!) };
+        parts = new CommandParts(memory, NullLogger.Instance)
+        {
+            Searches = new(router, runtime.Searches, runtime.Threads.Scheduler, runtime.Processors, memory, () => parts!),
+        };
         var handler = new RequestHandler(() => shard, router, memory, parts);
         var questions = new AllNodes(router, record.ApiAddress);
         router.OtherShards = new OtherShardWrites(router, questions, () => shard);

@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using Gache.Lifecycle;
 using Gache.Node.Access;
-using Gache.Node.Clients;
 using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Redis;

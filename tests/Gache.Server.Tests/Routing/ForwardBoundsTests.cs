@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.IO.Pipelines;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
-using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Requests;
 using Gache.Primitives;

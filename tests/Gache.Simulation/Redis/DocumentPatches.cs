@@ -1,8 +1,8 @@
 using System.Text;
 using Gache.Commands.Types.Documents;
 using Gache.Node.Access;
+using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Requests;
 using Gache.Replication.Proposals;
 using Gache.Store;
 using Gache.Store.Commands;

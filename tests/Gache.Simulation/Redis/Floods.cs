@@ -1,4 +1,4 @@
-using Gache.Node.Commands.Admission;
+using Gache.Node.Clients;
 using Gache.Replication;
 
 namespace Gache.Simulation.Redis;

@@ -1,4 +1,5 @@
 using Gache.Node.Batches;
+using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.Requests;
 

@@ -1,4 +1,4 @@
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Replication;
 
 namespace Gache.Node.Commands.Admission;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Gache.Cluster.Slots;
+using Gache.Node.Clients;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;

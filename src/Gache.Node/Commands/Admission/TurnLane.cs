@@ -1,3 +1,5 @@
+using Gache.Node.Clients;
+
 namespace Gache.Node.Commands.Admission;
 
 /// <summary>Limits the work of one kind that this node's clients have under way at a shard. Any thread may use it.</summary>
@@ -78,9 +80,3 @@ internal sealed class TurnWindow(TurnLimits limits)
         if (milliseconds > ProgressAt) Volatile.Write(ref progressAt, milliseconds);
     }
 }
-
-/// <summary>The limits of each lane. Work is the estimated time that the nodes spend on commands, in microseconds.</summary>
-/// <param name="LeastWindow">The work that may be under way at a shard without latency.</param>
-/// <param name="MaxCommands">The most commands that are under way, however wide the window is.</param>
-/// <param name="MaxBytes">The most bytes of these commands and of their expected replies. Two turns always fit.</param>
-internal sealed record TurnLimits(long LeastWindow = 8_000, int MaxCommands = 6_144, long MaxBytes = 16 << 20);

@@ -1,3 +1,5 @@
+using Gache.Node.Clients;
+
 namespace Gache.Node.Commands.Admission;
 
 /// <summary>Adds up the commands of one turn.</summary>

@@ -1,7 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Commands;
-using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;

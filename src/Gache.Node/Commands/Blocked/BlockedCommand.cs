@@ -1,5 +1,5 @@
 using Gache.Commands;
-using Gache.Node.Batches;
+using Gache.Node.Requests;
 using Gache.Replication.Node;
 using Gache.Replication.Requests;
 using Gache.Replication.Waiting;

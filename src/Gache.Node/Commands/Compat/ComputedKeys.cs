@@ -1,4 +1,4 @@
-using Gache.Node.Batches;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Store.Commands;
 using Gache.Store.Effects;

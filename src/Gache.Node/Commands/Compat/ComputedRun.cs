@@ -1,6 +1,7 @@
 using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;

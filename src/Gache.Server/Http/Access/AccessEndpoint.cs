@@ -105,8 +105,8 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
         (ulong revision, Declined? why) = await keeper.ChangeAsync(
             document =>
             {
-                if (permit.Ended.IsCancellationRequested) return (null, Refused.OfEnded(permit));
-                if (pair is not null && !options!.Key().Digits.Contains(pair)) return (null, Refused.Ended);
+                if (permit.Ended.IsCancellationRequested) return (null, EndedRights.Of(permit));
+                if (pair is not null && !options!.Key().Digits.Contains(pair)) return (null, EndedRights.OfLogin);
                 (after, Declined? declined) = change(before = document);
                 return (after, declined);
             },

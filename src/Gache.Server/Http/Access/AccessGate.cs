@@ -105,7 +105,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         grant = login.Keep(null, Grant.Nobody);
         if (header is null)
         {
-            if (login.Certified is { HasEnded: true }) return Refused.Ended;
+            if (login.Certified is { HasEnded: true }) return EndedRights.OfLogin;
             if (logins.FindWithoutLogin(login.Trust.CertifiedName) is not { } anyone) return Unknown;
             if (anyone.Token == AccessRules.Certificate) login.Certified = anyone;
             grant = login.Keep(null, anyone);

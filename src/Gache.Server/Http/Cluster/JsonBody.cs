@@ -1,4 +1,3 @@
-using Gache.Node.Access;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication.Node;
@@ -32,7 +31,7 @@ internal static class JsonBody
         Permit permit = ConnectionLogin.PermitOf(context);
         if (end == ValueBody.End.Complete && !await permit.HoldsAsync().ConfigureAwait(false))
         {
-            await Refused.OfEnded(permit).SendAsync(context).ConfigureAwait(false);
+            await EndedRights.Of(permit).SendAsync(context).ConfigureAwait(false);
             return null;
         }
 

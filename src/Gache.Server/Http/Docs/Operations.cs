@@ -1,5 +1,5 @@
 using Gache.Node.Access;
-using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Cluster;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Gache.Node.Access;
 using Gache.Node.Alarms;
 using Gache.Node.Json;
 using Gache.Node.Operate;
@@ -85,7 +84,7 @@ internal static class AlarmsPage
         RequestTime.Note(context, RequestTime.Spent.ByClient, began); // an open page must not fill the log while a node is silent
         if (!await permit.HoldsAsync().ConfigureAwait(false))
         {
-            await Refused.OfEnded(permit).SendAsync(context).ConfigureAwait(false);
+            await EndedRights.Of(permit).SendAsync(context).ConfigureAwait(false);
             return;
         }
 

@@ -3,6 +3,7 @@ using Gache.Cluster.Routing;
 using Gache.Commands.Types.Documents;
 using Gache.Node.Access;
 using Gache.Node.Clients;
+using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;

@@ -1,8 +1,8 @@
 using Gache.Cluster.Routing;
 using Gache.Node.Access;
 using Gache.Node.Clients;
+using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
@@ -73,7 +73,7 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
         if (!isAllowed)
         {
             answer.Dispose();
-            return Refused.OfEnded(read.Permit).SendAsync(context);
+            return EndedRights.Of(read.Permit).SendAsync(context);
         }
 
         if (answer.Refusal is { } refusal)

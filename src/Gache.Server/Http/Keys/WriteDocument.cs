@@ -1,8 +1,8 @@
 using Gache.Commands.Types.Documents;
 using Gache.Json;
 using Gache.Node.Clients;
+using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;

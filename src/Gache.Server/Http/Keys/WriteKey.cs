@@ -147,7 +147,7 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
 
     private Task Propose(HttpContext context, IShard shard, KeyWrite write, CommandDraft command, bool isAllowed)
     {
-        if (!isAllowed) return Refused.OfEnded(write.Permit).SendAsync(context);
+        if (!isAllowed) return EndedRights.Of(write.Permit).SendAsync(context);
         command.Seal();
         if (write.Wait is { } wait) return ProposeWaitingAsync(context, shard, write, wait, command);
         ValueTask<WriteAnswer> answer =
@@ -172,7 +172,7 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         if (hasLed && ForwardedHop.CountOf(context) > 1) context.Features.Set(new ForwardedHop(1, ticket));
         if (answer.Refusal is { Code: RefusalCode.DeadlineInQueue } && write.Permit.Ended.IsCancellationRequested)
         {
-            await Refused.OfEnded(write.Permit).SendAsync(context).ConfigureAwait(false); // it gave up before anything was proposed
+            await EndedRights.Of(write.Permit).SendAsync(context).ConfigureAwait(false); // it gave up before anything was proposed
             return;
         }
 

@@ -72,7 +72,7 @@ internal sealed class BatchEndpoint(
             if (context.RequestAborted.IsCancellationRequested) return;
             hasLostRight |= window.Exists(static line => line.HasLostRight); // later lines may follow from the refused one
             Declined refused = hasLostRight
-                ? Refused.OfEnded(permit)
+                ? EndedRights.Of(permit)
                 : new Declined(ProblemTable.Overloaded, "this node is running too many batches at once. Try again later");
             foreach (BatchLine line in window.Where(line => !line.IsDone)) line.Fail(refused);
 

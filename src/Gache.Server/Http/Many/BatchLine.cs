@@ -2,6 +2,7 @@ using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Server.Http.Access;

@@ -1,3 +1,4 @@
+using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Json;

@@ -1,6 +1,5 @@
 using Gache.Cluster.Routing;
 using Gache.Node.Access;
-using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Node.Top;
@@ -58,7 +57,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     private static async ValueTask<bool> MayTellAsync(HttpContext context, UnderWay under)
     {
         if (under.Reads is null || await under.Reads.HoldsAsync().ConfigureAwait(false)) return true;
-        if (!under.MayChange) await Refused.OfEnded(under.Reads).SendAsync(context).ConfigureAwait(false);
+        if (!under.MayChange) await EndedRights.Of(under.Reads).SendAsync(context).ConfigureAwait(false);
         else await ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout,
             "the transaction was executed, but the permissions of this user changed before the response was sent. "
             + "Read the keys to see the result").ConfigureAwait(false);
@@ -147,7 +146,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     {
         if (!await permit.HoldsAsync().ConfigureAwait(false))
         {
-            await Refused.OfEnded(permit).SendAsync(context).ConfigureAwait(false);
+            await EndedRights.Of(permit).SendAsync(context).ConfigureAwait(false);
             return;
         }
 

@@ -2,10 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
-using Gache.Node.Access;
-using Gache.Node.Batches;
 using Gache.Node.Clients;
-using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
@@ -100,7 +97,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
 
         if (!await permit.HoldsAsync().ConfigureAwait(false))
         {
-            await Refused.OfEnded(permit).SendAsync(context).ConfigureAwait(false);
+            await EndedRights.Of(permit).SendAsync(context).ConfigureAwait(false);
             return;
         }
 
@@ -133,7 +130,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         (peer, ForwardedAnswer? answer, CallResult result) = reply;
         if (isRead && !await permit.HoldsAsync().ConfigureAwait(false))
         {
-            await Refused.OfEnded(permit).SendAsync(context).ConfigureAwait(false);
+            await EndedRights.Of(permit).SendAsync(context).ConfigureAwait(false);
             return;
         }
 
@@ -160,7 +157,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         bool hasEnded = permit.Ended.IsCancellationRequested;
         if (hasEnded && !mayHaveArrived)
         {
-            await Refused.OfEnded(permit).SendAsync(context).ConfigureAwait(false);
+            await EndedRights.Of(permit).SendAsync(context).ConfigureAwait(false);
             return;
         }
 
@@ -262,7 +259,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             }
 
             known = reply;
-            return [HasLostLeader(reply, repeat) ? RequestWire.NoEffect : default];
+            return [HasLostLeader(reply, repeat) ? ShardResult.NoEffect : default];
         }
 
         async Task<Reply> SendOnceAsync(TermTicket? ticket)

@@ -38,7 +38,7 @@ internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClient
         RequestTime.Note(context, RequestTime.Spent.ByClient, began); // the first sample takes a second, which is not a slow request
         if (!await permit.HoldsAsync().ConfigureAwait(false))
         {
-            await Refused.OfEnded(permit).SendAsync(context).ConfigureAwait(false);
+            await EndedRights.Of(permit).SendAsync(context).ConfigureAwait(false);
             return;
         }
 

@@ -1,5 +1,4 @@
 using Gache.Cluster.Calls;
-using Gache.Node.Access;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
@@ -60,7 +59,7 @@ internal sealed class OperatorForwarding(RequestRouter router)
                 $"the nodes that forwarded this request do not yet agree on the leader of shard {shard}. Try again"));
         }
 
-        if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
+        if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, EndedRights.Of(permit));
         (ForwardedAnswer? answer, CallResult result) =
             await forwarding.AskAsync(permit, peer, new ForwardedRequest(hops, method, target, [], body)).ConfigureAwait(false);
         if (answer is not null) return (answer, null);

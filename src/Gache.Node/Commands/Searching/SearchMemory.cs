@@ -1,10 +1,9 @@
 using Gache.Commands;
-using Gache.Node.Commands;
 using Gache.Primitives;
 using Gache.Search;
 using Gache.Store.Effects;
 
-namespace Gache.Node.Indexes;
+namespace Gache.Node.Commands.Searching;
 
 /// <summary>
 /// Limits the memory of searches and merges (P10). They share half of the memory for requests. One of them at a time may go beyond

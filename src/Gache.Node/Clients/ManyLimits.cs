@@ -1,6 +1,6 @@
 using Gache.Store.Transactions;
 
-namespace Gache.Node.Batches;
+namespace Gache.Node.Clients;
 
 /// <summary>The limits of requests on many keys (P10). The store's formats have the limits of a page and of a transaction.</summary>
 internal static class ManyLimits

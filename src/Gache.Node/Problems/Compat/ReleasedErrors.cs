@@ -1,6 +1,6 @@
 using Gache.Commands;
 
-namespace Gache.Node.Commands.Compat;
+namespace Gache.Node.Problems.Compat;
 
 /// <summary>Finds the kind of an error that came as mere text: from a released leader, or to a tool over the Redis protocol.</summary>
 /// <remarks>These texts are frozen. They are what the releases up to 0.2.0 say, so they never follow a change of today's errors.</remarks>

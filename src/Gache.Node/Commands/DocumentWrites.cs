@@ -2,15 +2,15 @@ using Gache.Commands;
 using Gache.Commands.Types;
 using Gache.Commands.Types.Documents;
 using Gache.Node.Clients;
-using Gache.Node.Commands;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Store;
 
-namespace Gache.Node.Requests;
+namespace Gache.Node.Commands;
 
 /// <summary>Takes the writes of documents from HTTP to their leader. They go the way of Redis commands, also through a failover.</summary>
 /// <param name="settings">The limits.</param>

@@ -1,9 +1,6 @@
 using Gache.Commands;
 using Gache.Commands.Indexes;
-using Gache.Node.Batches;
-using Gache.Node.Commands;
 using Gache.Node.Requests;
-using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -12,7 +9,7 @@ using Gache.Search;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
 
-namespace Gache.Node.Indexes;
+namespace Gache.Node.Commands.Searching;
 
 /// <summary>The sizes of slices, in the units of <see cref="PartSearch.Work"/>. The simulation takes tiny ones, with pauses.</summary>
 /// <param name="FirstUnits">The work of the command itself.</param>
@@ -25,10 +22,13 @@ internal sealed record SearchPace(int FirstUnits = PendingSearch.DefaultFirstUni
 /// So each slice follows all other work that was queued, and the searches take turns.
 /// </summary>
 /// <param name="router">Has the other threads, and the clock.</param>
-/// <param name="runtime">Has the threads that may block.</param>
+/// <param name="pace">The sizes of slices.</param>
+/// <param name="blocking">Has the threads that may block.</param>
+/// <param name="processors">The number of processors.</param>
 /// <param name="requests">The node's memory for requests.</param>
 /// <param name="parts">Returns the limits of commands, and logs faults.</param>
-internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBudget requests, Func<CommandParts> parts)
+internal sealed class SearchScheduler(
+    Router router, SearchPace pace, TaskScheduler blocking, int processors, ByteBudget requests, Func<CommandParts> parts)
 {
     /// <summary>Each write shows its document to all running searches. Further ones are told to ask again (P10).</summary>
     private const int MaxRunning = 64;
@@ -47,9 +47,9 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
     private static readonly RespError TooMuchTime =
         new(ErrorKind.TooMuchWork, "ERR the search takes too long. Raise --max-command-time, or make the query more selective");
 
-    private readonly VectorScans vectors = new(router, Math.Max(1, runtime.Processors / 2));
+    private readonly VectorScans vectors = new(router, Math.Max(1, processors / 2));
     private readonly KeyedSemaphore<int> slices = new(router, maxRunning: 1);
-    private readonly KeyedSemaphore<int> merges = new(router, Math.Max(1, runtime.Processors / 2));
+    private readonly KeyedSemaphore<int> merges = new(router, Math.Max(1, processors / 2));
     private readonly SearchMemory memory = new(requests);
     private int running;
 
@@ -61,7 +61,7 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
     private TimeSpan MaxTime => CommandLimits.TimeoutFor(Limits?.LongTime ?? TimeSpan.Zero) / 2;
 
     /// <summary>Begins a search.</summary>
-    public PendingSearch Begin() => new(runtime.Searches.FirstUnits);
+    public PendingSearch Begin() => new(pace.FirstUnits);
 
     /// <summary>Waits until all changed keys are indexed. Returns false if that takes too long.</summary>
     /// <remarks>Under steady writes that state lasts only until the next entry is applied. A later retry would often miss it.</remarks>
@@ -192,13 +192,13 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
 
     /// <summary>The thread pool has a thread for each core, and other clients need them. So long work gets a new thread.</summary>
     private Task<T> RunBlockingAsync<T>(Func<T> work) => Task.Factory.StartNew(
-        work, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.HideScheduler, runtime.Threads.Scheduler);
+        work, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.HideScheduler, blocking);
 
     private async Task<Refusal?> RunSliceAsync(IShard own, Permit permit, PendingSearch pending)
     {
         try
         {
-            if (runtime.Searches.Pause > TimeSpan.Zero) await Task.Delay(runtime.Searches.Pause, router.Time).ConfigureAwait(false);
+            if (pace.Pause > TimeSpan.Zero) await Task.Delay(pace.Pause, router.Time).ConfigureAwait(false);
             Inspected<TimeSpan> slice = await own.InspectOwnAsync(permit, (_, _) => RunSlice(pending)).ConfigureAwait(false);
             pending.Time += slice.Seen;
             return slice.Refusal;
@@ -213,7 +213,7 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
     private TimeSpan RunSlice(PendingSearch pending)
     {
         long began = router.Time.GetTimestamp();
-        int left = runtime.Searches.Units;
+        int left = pace.Units;
         while (pending.RunSlice(Math.Min(left, UnitsBetweenChecks)))
         {
             if ((left -= UnitsBetweenChecks) <= 0 || router.Time.GetElapsedTime(began) >= SliceTime) break;

@@ -1,4 +1,4 @@
-namespace Gache.Node.Clients;
+namespace Gache.Node.Access;
 
 /// <summary>How log lines about requests show a key (<c>--log-keys</c>). They never show a value.</summary>
 internal enum LoggedKeys

@@ -1,8 +1,7 @@
-using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Search;
 
-namespace Gache.Node.Indexes;
+namespace Gache.Node.Commands.Searching;
 
 /// <summary>Compares the vectors of searches outside the replica's step, so that the shard's writes go on.</summary>
 /// <param name="router">Has the other threads.</param>

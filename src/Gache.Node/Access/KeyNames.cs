@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Gache.Node.Clients;
+namespace Gache.Node.Access;
 
 /// <summary>Names keys in log lines. A name is short and printable, and shows only as much of a key as is allowed.</summary>
 internal static class KeyNames

@@ -1,7 +1,7 @@
 using Gache.Primitives;
 using Gache.Store.Effects;
 
-namespace Gache.Node.Tracking;
+namespace Gache.Node.Requests;
 
 /// <summary>The facts about a tracking client's call that only the replica knows.</summary>
 /// <param name="Revision">The shard's revision before the call. The call has seen all changes up to it.</param>
