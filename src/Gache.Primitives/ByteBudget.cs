@@ -33,12 +33,17 @@ public sealed class ByteBudget(long limitBytes, Func<long>? heldElsewhere = null
     /// <summary>
     /// Creates a budget for one kind of use. All parts together stay within this budget, whatever the sum of their limits is.
     /// </summary>
-    /// <param name="wantedBytes">The limit of the part, unless <see cref="LargestPartBytes"/> is lower.</param>
+    /// <param name="size">A row of <see cref="MemoryBudgets"/>. The part gets at most <see cref="LargestPartBytes"/>.</param>
+    /// <param name="maxBytes">A lower limit than that of the row.</param>
     /// <param name="heldElsewhere">
     /// Returns bytes that count towards the part's limit, but are not taken from it. Null if there are none.
     /// </param>
-    public ByteBudget Part(long wantedBytes, Func<long>? heldElsewhere = null) =>
-        new(Math.Min(wantedBytes, LargestPartBytes), heldElsewhere) { Whole = this, IsReduced = wantedBytes > LargestPartBytes };
+    public ByteBudget Part(BudgetSize size, long maxBytes = long.MaxValue, Func<long>? heldElsewhere = null)
+    {
+        ArgumentNullException.ThrowIfNull(size);
+        long wantedBytes = Math.Min(size.WantedOf(this), maxBytes);
+        return new(Math.Min(wantedBytes, LargestPartBytes), heldElsewhere) { Whole = this, IsReduced = wantedBytes > LargestPartBytes };
+    }
 
     /// <summary>Returns true if more can be taken here once bytes are returned to <paramref name="other"/>.</summary>
     public bool GainsFrom(ByteBudget other) => other == this || (Whole is not null && other.Whole == Whole && Whole.FreeBytes < FreeBytes);

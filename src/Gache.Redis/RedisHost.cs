@@ -85,7 +85,9 @@ internal sealed class RedisHost : IDisposable
         (Router, Timer, Channels, Monitor) = (node.Router, node.Timer, node.Channels, node.Commands.Monitor);
         began = NowMilliseconds;
         if (settings.IsJoinable) sessionIdBase = random.NextInt64(MaxSessionIdBase); // no other process has these ids
-        (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
+        Queued = settings.Memory.Part(MemoryBudgets.QueuedCommands);
+        Running = settings.Memory.Part(MemoryBudgets.RunningCommands);
+        Answers = settings.Memory.Part(MemoryBudgets.Replies);
         HeldScripts = new HeldScripts(Queued);
         UserChanges = new(Router, maxRunning: 1);
         Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
@@ -321,9 +323,6 @@ internal sealed class RedisHost : IDisposable
         timer.Dispose();
         SearchCursors.Dispose();
     }
-
-    /// <summary>Returns a new part of the node's memory.</summary>
-    public ByteBudget NewBudget() => Settings.Memory.Part(Settings.RedisBudgetBytes);
 
     private void CountOutcome(CommandRow? command, in RespArgs args, in CommandOutcome outcome)
     {

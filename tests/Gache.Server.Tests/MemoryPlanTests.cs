@@ -32,7 +32,7 @@ public sealed partial class MemoryPlanTests
         Assert.Equal((first.BufferBytes, first.Replica.MaxQueuedBytes), (raised.BufferBytes, raised.Replica.MaxQueuedBytes));
 
         var requests = new ByteBudget(first.RequestBytes);
-        ByteBudget part = requests.Part(long.MaxValue);
+        ByteBudget part = requests.Part(MemoryBudgets.Searches);
         requests.LimitBytes = raised.RequestBytes;
         Assert.False(part.TryTake((raised.RequestBytes / 2) + 1));
     }
@@ -70,7 +70,7 @@ public sealed partial class MemoryPlanTests
         MemoryPlan plan = Plan(limitMiB, valueMiB: valueMiB);
         var settings = new ApiSettings { AdvertisedApi = "me:8001", Memory = new ByteBudget(plan.RequestBytes) };
         long command = (valueMiB * MiB) + (32 * 1024), largest = Math.Max(command, TxnCommand.MaxBytes + (32 * 1024));
-        long calls = settings.Memory.Part(CallLimits.MaxBytesOfAllConnections).LimitBytes;
+        long calls = settings.Memory.Part(MemoryBudgets.ReceivedCalls).LimitBytes;
 
         Assert.True(settings.MaxRequestBytes >= Math.Max(largest, command * 4 / 3), "a line of a batch, in base64");
         Assert.True(settings.MaxHeldBytes >= command, "a reply");
@@ -109,7 +109,7 @@ public sealed partial class MemoryPlanTests
         Assert.Equal(new RaftOptions(), plan.Raft);
         Assert.Equal((12_000, 64 * 1024, WatchBounds.MaxInFlightBytesOfAll), (plan.Connections, plan.BufferBytes, plan.WatchBytes));
         Assert.Equal((16 * MiB, 16 * MiB), (settings.MaxRequestBytes, settings.MaxHeldBytes));
-        Assert.False(settings.Memory.Part((long)ManyLimits.MaxReadingTransactions * TxnCommand.MaxAnswerBytes).IsReduced);
+        Assert.False(settings.Memory.Part(MemoryBudgets.ReadingTransactions).IsReduced);
         Assert.Null(plan.HeapBytes);
     }
 

@@ -53,7 +53,7 @@ internal sealed class TestNode : IAsyncDisposable
     public static Router LoneRouter { get; } = new(TimeProvider.System, Router.ToThreadPool, TimeSpan.FromSeconds(6));
 
     /// <summary>Returns the handler of the steps and scans that other nodes ask of a shard.</summary>
-    public static ManyHandler HandlerOf(IShard? shard, long budgetBytes = BodyLimits.MaxForwardedAnswers, SlotSet? outdated = null) =>
+    public static ManyHandler HandlerOf(IShard? shard, long budgetBytes = long.MaxValue, SlotSet? outdated = null) =>
         new(() => shard, LoneRouter, new ByteBudget(budgetBytes), () => outdated, static () => false);
 
     /// <summary>Returns the router of a node that calls others through these calls, and continues on the caller's thread.</summary>

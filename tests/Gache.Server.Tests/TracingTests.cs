@@ -47,7 +47,7 @@ public sealed class TracingTests
         await using Collector collector = await Collector.StartAsync();
         await using (TestNode owner = await TestNode.StartAsync(settings => settings with { OtlpEndpoint = collector.Address }))
         {
-            var handler = new ForwardHandler(owner.Host.Answer, new ByteBudget(BodyLimits.MaxForwardedAnswers));
+            var handler = new ForwardHandler(owner.Host.Answer, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes));
             var forward = new ForwardClient(
                 TestNode.RouterOf(new Hop(handler)),
                 new ApiSettings { AdvertisedApi = "asked:8001" }, new SlowClients(TimeProvider.System));

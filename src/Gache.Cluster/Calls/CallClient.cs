@@ -22,7 +22,7 @@ public sealed class CallClient : ICalls, IAsyncDisposable
     public CallClient(CallClientOptions options)
     {
         this.options = options;
-        ByteBudget answers = options.Memory.Part(CallLimits.MaxBytesOfAllConnections);
+        ByteBudget answers = options.Memory.Part(MemoryBudgets.CallAnswers);
         (dialler, loopDialler) = (new CallDialler(options, answers), new CallDialler(options, answers, options.ConnectOnLoop));
     }
 

@@ -1,3 +1,5 @@
+using Gache.Primitives;
+
 namespace Gache.Cluster.Calls;
 
 /// <summary>Limits of what passes over the cluster port.</summary>
@@ -44,7 +46,7 @@ public static class CallLimits
     /// <summary>
     /// The same for all connections together, if the node has the memory. Above this a request is read, dropped and refused.
     /// </summary>
-    public const long MaxBytesOfAllConnections = 1024 * 1024 * 1024;
+    public const long MaxBytesOfAllConnections = MemoryBudgets.MaxCallBytes;
 
     /// <summary>Returns the part of a budget that only small bodies may use, so that gossip gets through under any load.</summary>
     public static long ReservedForSmallBytes(long budgetBytes) => budgetBytes / 4;

@@ -27,7 +27,7 @@ public sealed class CallServer : IDisposable
     public CallServer(CallServerOptions options)
     {
         this.options = options;
-        budget = options.Memory.Part(CallLimits.MaxBytesOfAllConnections);
+        budget = options.Memory.Part(MemoryBudgets.ReceivedCalls);
         complaints = new Complaints(options.Time);
         watch = options.Time.CreateTimer(_ => Watch(), null, CallTimes.Watch, CallTimes.Watch);
     }

@@ -7,8 +7,8 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Store;
-using Gache.Store.Settings;
 using Gache.Store.Changes;
+using Gache.Store.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Channels;
@@ -19,7 +19,6 @@ internal sealed partial class ChannelHub
     /// <summary>The error of a subscription that needs a shard without a leader.</summary>
     public const string NoShard = "CLUSTERDOWN cannot subscribe: a shard does not answer, so messages could be missed";
 
-    private const long MaxBytes = 128 << 20; // of all waiting messages
 
     private static readonly RespError NoMemory =
         new(ErrorKind.TooManySubscriptions, "OOM cannot subscribe: this node has too many subscriptions");
@@ -60,7 +59,7 @@ internal sealed partial class ChannelHub
     {
         (this.router, this.log, slowLog) = (router, log, new SlowClientLog(log, router.Time));
         subscriptionBytes = new SubscriptionBudget(memory, spare);
-        messageBytes = memory.Part(MaxBytes);
+        messageBytes = memory.Part(MemoryBudgets.Messages);
         queues = new MessageQueues(messageBytes, router.Time);
         ofSlots = new SlotSubscriptions(router, EndMoved);
         Pending = new PendingSubscriptions(router.Time);
@@ -102,7 +101,9 @@ internal sealed partial class ChannelHub
     /// <summary>Sets the limits of each subscriber. All together may take four such buffers, if the node's memory allows it.</summary>
     public void Limit(SubscriberBuffer buffer)
     {
-        long allBytes = buffer.HardBytes is 0 or > long.MaxValue / 4 ? long.MaxValue : Math.Max(MaxBytes, 4 * buffer.HardBytes);
+        long allBytes = buffer.HardBytes is 0 or > long.MaxValue / 4
+            ? long.MaxValue
+            : Math.Max(MemoryBudgets.Messages.MaxBytes, 4 * buffer.HardBytes);
         lock (gate) (queues.Buffer, messageBytes.LimitBytes) = (buffer, allBytes);
     }
 

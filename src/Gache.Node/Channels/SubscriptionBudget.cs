@@ -14,7 +14,7 @@ internal sealed class SubscriptionBudget(ByteBudget requests, ByteBudget? spare 
     /// <summary>The node plans two bytes for each byte of a request, which is copied once. A subscription is not copied.</summary>
     private const int BytesOfRequestByte = 2;
 
-    private readonly ByteBudget own = requests.Part(requests.LimitBytes / 4);
+    private readonly ByteBudget own = requests.Part(MemoryBudgets.Subscriptions);
     private long ownBytes;
     private long borrowedBytes;
 

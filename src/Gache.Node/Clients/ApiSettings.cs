@@ -66,8 +66,8 @@ internal sealed record ApiSettings
     /// <summary>The limits of the Redis commands that this node has under way at each shard.</summary>
     public TurnLimits Turns { get => field with { MaxBytes = Math.Clamp(MaxHeldBytes, 1, field.MaxBytes) }; init; } = new();
 
-    /// <summary>The size of each budget of the Redis protocol, in bytes.</summary>
-    public long RedisBudgetBytes => Math.Min(BodyLimits.MaxRedisBytesOfAll, Memory.LargestPartBytes);
+    /// <summary>The size of the budgets for Redis commands and their replies, in bytes. They are all equal.</summary>
+    public long RedisBudgetBytes => MemoryBudgets.Replies.WantedOf(Memory);
 
     /// <summary>The largest command or transaction of the Redis protocol, in bytes. A leader takes as much from another node.</summary>
     public int MaxCommandBytes => (int)(RedisBudgetBytes / 4 * 3);
@@ -78,10 +78,8 @@ internal sealed record ApiSettings
     /// <summary>The largest reply of the Redis protocol, in bytes. A leader has room for it beside the forwarded command.</summary>
     public int MaxReplyBytes => (int)(RedisBudgetBytes / 3 * 2);
 
-    /// <summary>
-    /// The bytes that the bodies of all running batches may take together. Transactions have the same limit of their own (P10).
-    /// </summary>
-    public long BatchBodiesBytes { get; init; } = BodyLimits.MaxBytesOfAll;
+    /// <summary>Lowers the budgets for the bodies of batches, of transactions and of Redis commands over HTTP, in bytes.</summary>
+    public long BatchBodiesBytes { get; init; } = long.MaxValue;
 
     /// <summary>The most reading transactions that may run at once (P10).</summary>
     public int ReadingTransactions { get; init; } = ManyLimits.MaxReadingTransactions;

@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Store.Transactions;
 
 namespace Gache.Node.Clients;
@@ -47,11 +48,8 @@ internal static class ManyLimits
     /// <summary>The most slices that one DELETE of a prefix carries out. After that, its answer says where to continue.</summary>
     public const int MaxSlices = 64;
 
-    /// <summary>The most bytes of answers that are being made or sent, over all requests on many keys: 128 MiB.</summary>
-    public const long MaxAnswerBytes = 128L * 1024 * 1024;
-
     /// <summary>The most reading transactions that run at once, here or forwarded. Each may answer with <see cref="TxnCommand.MaxAnswerBytes"/>.</summary>
-    public const int MaxReadingTransactions = 256;
+    public static readonly int MaxReadingTransactions = (int)(MemoryBudgets.ReadingTransactions.MaxBytes / TxnCommand.MaxAnswerBytes);
 
     /// <summary>The most large answers of transactions that are written as JSON at once. JSON may be six times as long.</summary>
     public const int MaxLargeAnswers = 16;

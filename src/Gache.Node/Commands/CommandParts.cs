@@ -14,15 +14,8 @@ namespace Gache.Node.Commands;
 /// <param name="log">Gets the faults of commands.</param>
 internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
 {
-    private const long MaxScriptBytes = 64 << 20;
-    private const long MaxCompilingBytes = 128 << 20;
-
-    /// <summary>Scripts stay in memory, so they get only this part of it.</summary>
-    private const int ShareOfScripts = 8;
-
     /// <summary>The scripts that this node has compiled.</summary>
-    public ScriptCache Scripts { get; } =
-        new(memory.Part(Math.Min(MaxScriptBytes, memory.LimitBytes / ShareOfScripts)), memory.Part(MaxCompilingBytes));
+    public ScriptCache Scripts { get; } = new(memory.Part(MemoryBudgets.Scripts), memory.Part(MemoryBudgets.CompilingScripts));
 
     /// <summary>The subscribers at all nodes.</summary>
     public SubscriberCounts Subscribers { get; } = new();

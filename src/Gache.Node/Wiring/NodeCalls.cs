@@ -2,7 +2,6 @@ using System.Text;
 using Gache.Cluster.Calls;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
-using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Requests;
@@ -23,7 +22,7 @@ internal sealed class NodeCalls : ICallHandler
     {
         (ByteBudget memory, Router router) = (parts.Settings.Memory, parts.Router);
         long forLargeBodies = memory.LargestPartBytes - CallLimits.ReservedForSmallBytes(memory.LargestPartBytes);
-        ByteBudget budget = memory.Part(Math.Min(BodyLimits.MaxForwardedAnswers, forLargeBodies), network.HeldBytes);
+        ByteBudget budget = memory.Part(MemoryBudgets.AnswersToNodes, forLargeBodies, network.HeldBytes);
         ICallHandler forward = network.ForwardedHttp(budget);
         var many = new ManyHandler(
             () => parts.Shard, router, budget, () => router.Cluster?.Outdated, () => router.Cluster is { IsComparing: true });

@@ -62,7 +62,7 @@ internal class NodeParts
             Top = Top,
             Searches = new(Router, runtime.Searches, runtime.Threads.Scheduler, runtime.Processors, settings.Memory, () => Commands!),
         };
-        SpareMemory = settings.ConnectionMemory?.Part(long.MaxValue);
+        SpareMemory = settings.ConnectionMemory?.Part(MemoryBudgets.BorrowedConnections);
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log, SpareMemory);
         Live = settings.Live ?? new LiveSettings(settings.Defaults);
         Live.Follow(Use);

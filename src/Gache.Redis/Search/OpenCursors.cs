@@ -84,7 +84,7 @@ internal sealed class OpenCursors : IDisposable
     public OpenCursors(RedisHost host)
     {
         this.host = host;
-        memory = host.Settings.Memory.Part(host.Settings.RedisBudgetBytes / 2);
+        memory = host.Settings.Memory.Part(MemoryBudgets.SearchCursors);
         TooLarge = $"ERR the rows of a cursor must not exceed {memory.LimitBytes / 2} bytes with this node's memory. "
             + "Load fewer fields, or narrow the query";
         host.AllNodes.ReplyTo(NodeQuestion.UseCursor, body => Use(CursorRequest.Decode(body.Span)));

@@ -33,7 +33,7 @@ internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings
     /// <summary>The subscriptions at the Sentinel port. They never meet the channels of applications.</summary>
     /// <remarks>Clients without a login must not take the memory that applications need (P10).</remarks>
     public ChannelHub Channels { get; } =
-        new(node.Router, options.IsOpen ? settings.Memory.Part(settings.Memory.LimitBytes / 4) : settings.Memory, node.Log);
+        new(node.Router, options.IsOpen ? settings.Memory.Part(MemoryBudgets.OpenSentinel) : settings.Memory, node.Log);
 
     /// <summary>The Sentinels of the other members.</summary>
     public IReadOnlyList<SentinelPeer> Others => others.Known;

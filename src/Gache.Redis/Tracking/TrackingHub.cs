@@ -10,9 +10,6 @@ namespace Gache.Redis.Tracking;
 /// <summary>Knows what the clients of this node may have cached, and queues their invalidations. Any thread may use it.</summary>
 internal sealed class TrackingHub
 {
-    private const long MaxTableBytes = 384 << 20;
-    private const long MaxQueuedBytes = 64 << 20;
-
     private readonly Lock gate = new();
     private readonly HashSet<Tracker> trackers = [];
     private readonly List<Tracker> toWake = [];
@@ -29,10 +26,10 @@ internal sealed class TrackingHub
     public TrackingHub(Router router, Func<IShard?>? shard, ByteBudget memory)
     {
         (this.router, HasKeys) = (router, shard is not null);
-        QueueBudget = memory.Part(Math.Min(MaxQueuedBytes, memory.LimitBytes / 16));
-        keys = new TrackedKeys(memory.Part(Math.Min(MaxTableBytes, memory.LimitBytes / 4)), (client, key) => PendingOf(client).Add(key));
+        QueueBudget = memory.Part(MemoryBudgets.Invalidations);
+        keys = new TrackedKeys(memory.Part(MemoryBudgets.TrackedKeys), (client, key) => PendingOf(client).Add(key));
         prefixes = new TrackedPrefixes(
-            memory.Part(QueueBudget.LimitBytes / 4), (client, key, number) => PendingOf(client).Add(key, number));
+            memory.Part(MemoryBudgets.TrackedPrefixes), (client, key, number) => PendingOf(client).Add(key, number));
         Changes = new ShardChanges(router, shard ?? (static () => null), this);
     }
 

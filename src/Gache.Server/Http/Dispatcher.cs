@@ -73,11 +73,11 @@ internal sealed partial class Dispatcher
         requests = new RequestLog(node.Timer, counters, () => node.Shard, log, () => node.AccessLog);
         origins = new OriginRule(settings);
         router = new RequestRouter(settings, node.Router, node.Clients);
-        ByteBudget collections = settings.Memory.Part(ManyLimits.MaxAnswerBytes);
+        ByteBudget collections = settings.Memory.Part(MemoryBudgets.CollectionAnswers);
         var packed = new PackedAnswer(settings, collections, node.Clients);
         var items = new ReadItems(new ItemPages(settings, node.Router, collections, node.Commands), collections, node.Clients);
         var documents = new DocumentWrites(settings, node.Router, collections, node.Commands);
-        keys = new KeyEndpoint(settings, settings.Memory.Part(BodyLimits.MaxBytesOfAll), router, packed, items, documents);
+        keys = new KeyEndpoint(settings, settings.Memory.Part(MemoryBudgets.ValueBodies), router, packed, items, documents);
         cluster = new ClusterPage(settings, node.Access, node.Live);
         join = new JoinEndpoint(new JoinHop(peers));
         init = new InitEndpoint(peers);
@@ -88,7 +88,7 @@ internal sealed partial class Dispatcher
         top = new TopPage(new ClusterTop(node.Top, node.ClusterAlarms, node.AllNodes, node.Router), collections, node.Clients);
         node.Top.Connections.Add(counters.Sampling.Connections);
         help = new HelpPage(settings);
-        var watched = new WatchedValues(node.Router, settings.Memory.Part(ManyLimits.MaxAnswerBytes), node.Clients);
+        var watched = new WatchedValues(node.Router, settings.Memory.Part(MemoryBudgets.WatchedValues), node.Clients);
         watch = new WatchEndpoint(router, counters.Watches, watched, new WatchListing(node.Router, settings.ForwardTimeout));
         openApi = new OpenApiPage(settings);
         docs = new DocsPage(settings);

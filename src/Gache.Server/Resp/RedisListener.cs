@@ -29,7 +29,7 @@ internal sealed class RedisListener(RedisHost host, SlowClients clients) : IDisp
     public SlowClients Clients => clients;
 
     /// <summary>Limits the memory of commands that are still arriving.</summary>
-    public MemoryQueue Arriving { get; } = new(host.NewBudget(), host.Answers, clients);
+    public MemoryQueue Arriving { get; } = new(host.Settings.Memory.Part(MemoryBudgets.ArrivingCommands), host.Answers, clients);
 
     /// <summary>Hands out <see cref="RedisHost.Running"/>.</summary>
     public MemoryQueue Running { get; } = new(host.Running, host.Answers, clients);
@@ -39,7 +39,7 @@ internal sealed class RedisListener(RedisHost host, SlowClients clients) : IDisp
         2 * ManyLimits.BytesAtOnce, maxArraysPerBucket: (int)Math.Clamp(host.Settings.RedisBudgetBytes >> 26, 1, 4));
 
     /// <summary>Limits the memory of commands that wait until their client reads earlier replies.</summary>
-    public ByteBudget Unread { get; } = host.NewBudget();
+    public ByteBudget Unread { get; } = host.Settings.Memory.Part(MemoryBudgets.UnreadCommands);
 
     /// <summary>Refuses a connection, because the node has too many.</summary>
     public async Task RefuseAsync(ConnectionContext connection)

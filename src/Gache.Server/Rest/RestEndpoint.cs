@@ -29,7 +29,8 @@ internal sealed class RestEndpoint(RedisListener listener)
         Replies.Error(RedisErrors.UnknownBecause("this node closed the request before the command returned a reply").Text);
 
     private readonly RedisHost server = listener.Host;
-    private readonly ByteBudget bodies = listener.Host.Settings.Memory.Part(listener.Host.Settings.BatchBodiesBytes);
+    private readonly ByteBudget bodies =
+        listener.Host.Settings.Memory.Part(MemoryBudgets.RestBodies, listener.Host.Settings.BatchBodiesBytes);
 
     /// <summary>Answers a request. Its origin and its login are checked already.</summary>
     public async Task AnswerAsync(HttpContext context, Grant grant)

@@ -149,7 +149,7 @@ public sealed class ForwardedLoginTests : IAsyncLifetime
         // Each node reads the rights from its own shard, so that a test can give the nodes different copies.
         Task AnswerAsync(HttpContext context) =>
             (RawTarget.Of(context).StartsWith(AccessKeeper.Target, StringComparison.Ordinal) ? follower : leader).Host.Answer(context);
-        var calls = new DirectCalls(new ForwardHandler(AnswerAsync, new ByteBudget(BodyLimits.MaxForwardedAnswers)));
+        var calls = new DirectCalls(new ForwardHandler(AnswerAsync, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes)));
         follower.Host.Parts.Router.Attach(null, calls, () => follower.Shard.Status);
     }
 

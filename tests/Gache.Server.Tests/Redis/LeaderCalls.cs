@@ -1,6 +1,5 @@
 using Gache.Cluster.Calls;
 using Gache.Node.Batches;
-using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Tracking;
 using Gache.Primitives;
@@ -54,8 +53,8 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
             LeaderApi = "leader:8001",
             Members = [new MemberStatus(new NodeId(9), "leader:7001", "leader:8001", "leader", 0, true)],
         };
-        ManyHandler handler = TestNode.HandlerOf(leader, BodyLimits.MaxBytesOfAll);
-        var budget = new ByteBudget(BodyLimits.MaxBytesOfAll);
+        ManyHandler handler = TestNode.HandlerOf(leader, MemoryBudgets.AnswersToNodes.MaxBytes);
+        var budget = new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes);
         CommandParts parts = leaderParts ?? new CommandParts(budget, NullLogger.Instance)
         {
             Clock = node.Host.Parts.Timer.ExactClock, Searches = node.Host.Parts.Commands.Searches,

@@ -1,5 +1,5 @@
 using Gache.EndToEnd.Harness;
-using Gache.Node.Clients;
+using Gache.Primitives;
 using Gache.Tests;
 using Xunit;
 
@@ -78,7 +78,7 @@ public sealed class SilentLeaderTests
         await client.SendAsync(RespClient.Encode("SET", "k", new string('x', 1024 * 1024)));
         Assert.Equal("+OK", await client.ReadAsync());
 
-        server.Server.Answers.Take(BodyLimits.MaxRedisBytesOfAll - (256 * 1024));
+        server.Server.Answers.Take(MemoryBudgets.Replies.MaxBytes - (256 * 1024));
         int before = calls.Count;
         await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("k", Values), "of another slot"]));
         if (isOld)
@@ -89,8 +89,8 @@ public sealed class SilentLeaderTests
         }
 
         await server.UntilAReplyWaitsAsync();
-        Assert.Equal(BodyLimits.MaxRedisBytesOfAll - (256 * 1024), server.Server.Answers.Taken);
-        server.Server.Answers.Return(BodyLimits.MaxRedisBytesOfAll - (256 * 1024));
+        Assert.Equal(MemoryBudgets.Replies.MaxBytes - (256 * 1024), server.Server.Answers.Taken);
+        server.Server.Answers.Return(MemoryBudgets.Replies.MaxBytes - (256 * 1024));
         Assert.Equal($"*{Values + 1}", await client.ReadAsync());
     }
 }

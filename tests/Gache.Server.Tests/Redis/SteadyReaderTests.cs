@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Gache.Node.Clients;
+using Gache.Primitives;
 using Gache.Tests;
 using Xunit;
 
@@ -110,14 +110,14 @@ public sealed class SteadyReaderTests
         await using PipedClient client = server.Connect();
         await client.SendAsync(RespClient.Encode("SET", "small", new string('x', 1_500)));
         Assert.Equal("+OK", await client.ReadAsync());
-        server.Server.Answers.Take(BodyLimits.MaxRedisBytesOfAll);
+        server.Server.Answers.Take(MemoryBudgets.Replies.MaxBytes);
         await client.SendAsync(Enumerable.Repeat(RespClient.Encode("GET", "small"), Gets).SelectMany(static one => one).ToArray());
         for (int i = 0; i < Gets; i++) Assert.Equal("$1500", await client.ReadAsync());
         await client.SendAsync(Enumerable.Repeat(RespClient.Encode("GETEX", "small"), Gets).SelectMany(static one => one).ToArray());
         for (int i = 0; i < Gets; i++) Assert.Equal("$1500", await client.ReadAsync());
         await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("small", Gets)]));
         await server.UntilAReplyWaitsAsync();
-        server.Server.Answers.Return(BodyLimits.MaxRedisBytesOfAll);
+        server.Server.Answers.Return(MemoryBudgets.Replies.MaxBytes);
         Assert.Equal($"*{Gets}", await client.ReadAsync());
     }
 }

@@ -21,7 +21,7 @@ public sealed class SubscriptionMemoryTests
         MemoryPlan plan = MemoryPlan.Of(4L << 30, CommandLine.Read([], new Hashtable(), "1.2.3").Options!, isContainer);
         var requests = new ByteBudget(plan.RequestBytes);
         var connections = new ByteBudget(plan.ConnectionHeapBytes);
-        var budget = new SubscriptionBudget(requests, connections.Part(long.MaxValue));
+        var budget = new SubscriptionBudget(requests, connections.Part(MemoryBudgets.BorrowedConnections));
         int channel = BytesOf(TopicKind.Channel, $"devices/{Guid.Empty}");
         int pattern = BytesOf(TopicKind.Pattern, $"devices/{Guid.Empty}/*/set");
         int[] all = [.. Enumerable.Repeat(channel, 1_000_000), .. Enumerable.Repeat(pattern, 50_000)];

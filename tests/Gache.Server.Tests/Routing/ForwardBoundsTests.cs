@@ -57,9 +57,9 @@ public sealed class ForwardBoundsTests
     {
         await using TestNode node = await TestNode.StartAsync();
         long held = 0;
-        var handler = new ForwardHandler(node.Host.Dispatcher.AnswerAsync, new ByteBudget(BodyLimits.MaxForwardedAnswers, () => held));
+        var handler = new ForwardHandler(node.Host.Dispatcher.AnswerAsync, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes, () => held));
         Assert.Equal(201, (await AskAsync(handler, "PUT", "/key/a", new byte[ValueBytes]))?.Status);
-        held = BodyLimits.MaxForwardedAnswers - ValueBytes + 1; // by answers that no peer reads
+        held = MemoryBudgets.AnswersToNodes.MaxBytes - ValueBytes + 1; // by answers that no peer reads
 
         ForwardedAnswer? read = await AskAsync(handler, "GET", "/key/a");
         Assert.Equal(429, read?.Status);
@@ -68,7 +68,7 @@ public sealed class ForwardBoundsTests
         Assert.DoesNotContain(read.Headers, header => header.Key == "ETag");
         Assert.Contains(read.Headers, header => header.Key == "Retry-After");
 
-        held = BodyLimits.MaxForwardedAnswers + 1;
+        held = MemoryBudgets.AnswersToNodes.MaxBytes + 1;
         Assert.Equal(200, (await AskAsync(handler, "PUT", "/key/a", new byte[10]))?.Status);
         held = 0;
         Assert.Equal((200, 10), (await AskAsync(handler, "GET", "/key/a") is { } now ? now.Status : 0, node.Shard.Stored("a"u8)!.Length));
@@ -78,8 +78,8 @@ public sealed class ForwardBoundsTests
     public async Task Without_memory_for_its_answer_only_a_transaction_that_reads_is_refused()
     {
         await using TestNode node = await TestNode.StartAsync();
-        long held = BodyLimits.MaxForwardedAnswers; // by answers that no peer reads
-        var handler = new ForwardHandler(node.Host.Dispatcher.AnswerAsync, new ByteBudget(BodyLimits.MaxForwardedAnswers, () => held));
+        long held = MemoryBudgets.AnswersToNodes.MaxBytes; // by answers that no peer reads
+        var handler = new ForwardHandler(node.Host.Dispatcher.AnswerAsync, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes, () => held));
         byte[] reads = [.. "{\"then\":[{\"op\":\"add\",\"key\":\"a\",\"value\":1},{\"op\":\"get\",\"key\":\"a\"}]}"u8];
         ForwardedAnswer? refused = await AskAsync(handler, "POST", "/txn", reads);
         Assert.Equal((429, 0), (refused!.Status, node.Shard.Writes));
@@ -99,7 +99,7 @@ public sealed class ForwardBoundsTests
                 context.Abort();
                 return Task.CompletedTask;
             },
-            new ByteBudget(BodyLimits.MaxForwardedAnswers));
+            new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes));
         Assert.Null(await AskAsync(handler, "PUT", "/key/a", new byte[10]));
     }
 
@@ -113,7 +113,7 @@ public sealed class ForwardBoundsTests
                 Assert.True(context.Response.HasStarted);
                 context.Abort();
             },
-            new ByteBudget(BodyLimits.MaxForwardedAnswers));
+            new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes));
         Assert.Null(await AskAsync(handler, "GET", "/key/a"));
     }
 
@@ -209,7 +209,7 @@ public sealed class ForwardBoundsTests
         var owner = new List<Action<CallResult>>();
         ForwardClient asker = AskerOf(new LateCalls(done => (passedOn, owner) = (passedOn + 1, [.. owner, done])));
         var asked = new List<(Task Asked, PassedTxn Txn, SlowReader Reader, HttpContext Context)>();
-        for (int n = 0; n < ManyLimits.MaxAnswerBytes / BodyLimits.AnswerShareBytes; n++) asked.Add(Begin(reads: true));
+        for (int n = 0; n < MemoryBudgets.ForwardedAnswers.MaxBytes / BodyLimits.AnswerShareBytes; n++) asked.Add(Begin(reads: true));
         Assert.Equal(asked.Count, passedOn);
 
         // No memory is left. Transactions that only write need none. Those that read are refused before they are carried out, so the
@@ -344,7 +344,7 @@ public sealed class ForwardBoundsTests
 
         // At the owner the remaining time counts, and not the whole time.
         await using TestNode node = await TestNode.StartAsync();
-        var handler = new ForwardHandler(node.Host.Dispatcher.AnswerAsync, new ByteBudget(BodyLimits.MaxForwardedAnswers));
+        var handler = new ForwardHandler(node.Host.Dispatcher.AnswerAsync, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes));
         ForwardedRequest passed = ForwardedRequest.Parse(new ForwardedRequest(
             1, "GET", "/key/a?wait=5m", [new("If-None-Match", "7"), .. ForwardedRequest.Parse(calls.Body)!.Headers], default).Encode())!;
         await handler.AnswerAsync(passed, _ => { }, TestContext.Current.CancellationToken);

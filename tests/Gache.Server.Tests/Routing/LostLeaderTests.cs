@@ -178,7 +178,7 @@ public sealed class LostLeaderTests
 
         private static void Deliver(TestNode to, CallKind kind, ReadOnlyMemory<byte> body, Action<CallResult> done)
         {
-            var budget = new ByteBudget(BodyLimits.MaxBytesOfAll);
+            var budget = new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes);
             ICallHandler handler = kind switch
             {
                 CallKind.Forward or CallKind.ForwardWait => new ForwardHandler(to.Host.Answer, budget),

@@ -17,7 +17,7 @@ internal sealed class SearchMemory(ByteBudget requests)
 
     private static readonly RespError NoMemory = new(ErrorKind.TooMuchMemory, IndexQuery.NoMemory);
 
-    private readonly ByteBudget budget = requests.Part(long.MaxValue);
+    private readonly ByteBudget budget = requests.Part(MemoryBudgets.Searches);
     private Reservation? unbudgeted;
 
     /// <summary>True while a search has gone beyond the budget.</summary>

@@ -13,9 +13,7 @@ internal static class JsonBody
     /// <summary>The largest body in bytes. Every second slot, written as pairs, takes about 115 KiB.</summary>
     public const int MaxBytes = 256 * 1024;
 
-    private const long MaxBytesOfAll = 4 * 1024 * 1024; // however many slow senders there are (P10); most bodies take 16 KiB of it
-
-    private static readonly ByteBudget Bodies = new(MaxBytesOfAll);
+    private static readonly ByteBudget Bodies = new(MemoryBudgets.OperatorBodies.MaxBytes);
 
     /// <summary>Reads the body. Returns null if the request was answered with an error.</summary>
     public static async Task<ReadOnlyMemory<byte>?> TakeAsync(HttpContext context)

@@ -31,14 +31,15 @@ internal sealed class ManyEndpoints
         this.router = router;
         Router places = router.Leaders;
         var work = new ManyWork(router.Leaders, settings.ForwardTimeout);
-        ByteBudget answers = settings.Memory.Part(ManyLimits.MaxAnswerBytes);
+        ByteBudget answers = settings.Memory.Part(MemoryBudgets.MultiKeyAnswers);
         SlowClients clients = router.Clients;
         list = new ListKeys(work, places, router, answers, clients, () => node.Watches?.Invoke());
         deletions = new DeleteKeys(work, places, router, node);
-        ByteBudget batches = settings.Memory.Part(settings.BatchBodiesBytes);
+        ByteBudget batches = settings.Memory.Part(MemoryBudgets.BatchBodies, settings.BatchBodiesBytes);
         batch = new BatchEndpoint(settings, new BatchRun(work.RunAsync, places), batches, answers, clients, node.Top);
         // Transactions have their own budget: slow readers of batches hold that of batches.
-        transactions = new TxnEndpoint(settings, router, settings.Memory.Part(settings.BatchBodiesBytes), clients, node.Top);
+        ByteBudget ofTransactions = settings.Memory.Part(MemoryBudgets.TransactionBodies, settings.BatchBodiesBytes);
+        transactions = new TxnEndpoint(settings, router, ofTransactions, clients, node.Top);
     }
 
     /// <summary>Answers the request.</summary>

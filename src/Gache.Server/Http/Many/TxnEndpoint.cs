@@ -31,7 +31,8 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
 
     private static readonly SemaphoreSlim LargeAnswers = new(ManyLimits.MaxLargeAnswers);
 
-    private readonly ByteBudget reading = settings.Memory.Part((long)settings.ReadingTransactions * TxnCommand.MaxAnswerBytes);
+    private readonly ByteBudget reading =
+        settings.Memory.Part(MemoryBudgets.ReadingTransactions, (long)settings.ReadingTransactions * TxnCommand.MaxAnswerBytes);
 
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Grant grant, IShard shard)

@@ -42,8 +42,8 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
     /// </summary>
     private static readonly TimeSpan PatienceAfterEnd = TimeSpan.FromMilliseconds(500);
 
-    private readonly ByteBudget bodies = settings.Memory.Part(BodyLimits.MaxBytesOfAll);
-    private readonly ByteBudget answers = settings.Memory.Part(BodyLimits.MaxBytesOfAll);
+    private readonly ByteBudget bodies = settings.Memory.Part(MemoryBudgets.ForwardedBodies);
+    private readonly ByteBudget answers = settings.Memory.Part(MemoryBudgets.ForwardedAnswers);
 
     /// <summary>Forwards the request to a peer, and answers as the peer did.</summary>
     /// <param name="context">The client's request.</param>
