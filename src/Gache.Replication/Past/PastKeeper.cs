@@ -68,7 +68,7 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
 
         // An import of all databases would bring back keys that clients have deleted since, such as finished jobs.
         string selection = deletion.Database is { } database ? FormattableString.Invariant($" --db {database}") : "";
-        state.Logger.DeletionBegan(deletion.Name, date, place, selection);
+        state.Logger.DeletionBegan(deletion.Name, date, place, selection, state.Identity.ApiAddress);
     }
 
     /// <summary>Deletes files, on the background thread. Returns the oldest start and the size of the files that stay.</summary>

@@ -18,7 +18,7 @@ public sealed class AsOfTests
         string line = await Wait.ForAsync("a member logs the place", () => Task.FromResult(
             shard.Nodes[1].Process.Log.Lines.FirstOrDefault(static one => one.Contains("--as-of", StringComparison.Ordinal))));
         string place = line.Split("--as-of ")[1].Split(' ', '"')[0];
-        Assert.Contains($"gache import --as-of {place} --db 0", line, StringComparison.Ordinal);
+        Assert.Contains($"gache import --as-of {place} --db 0 --at 127.0.0.1:", line, StringComparison.Ordinal);
         string[] import = ["import", "--as-of", place, "--db", "0", "--prefix", "order:", "--at", shard.First.Api];
 
         string told = await RunAsync(shard.Folder, 0, import);
