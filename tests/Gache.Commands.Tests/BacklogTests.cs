@@ -139,6 +139,39 @@ public sealed class BacklogTests : IDisposable
     }
 
     [Fact]
+    public void Pushes_below_the_limits_do_not_use_up_the_allowance()
+    {
+        keys.Mark = new WorkerMark(takenBytes: 0, allowanceBytes: 32 << 10);
+        for (int i = 0; i < 300; i++) Assert.Equal(CommandEnd.Done, Run("RPUSH {q}:long MEDIUM", percent: 10));
+
+        Assert.Equal(CommandEnd.Done, Run("RPUSH {q}:long MEDIUM", percent: 89));
+    }
+
+    [Theory]
+    [InlineData(true, CommandEnd.Done)]
+    [InlineData(false, CommandEnd.NoSpace)]
+    public void Without_a_reserve_a_plain_write_counts_on_no_old_value_that_a_pending_entry_may_rename(bool hasReserve, CommandEnd end)
+    {
+        keys.Ask("SET", "current", new string('o', 1_000));
+        (keys.HasSpace, keys.HasReserve) = (false, hasReserve);
+        byte[] write = Command.EncodeSet("current"u8, new byte[1_000]);
+
+        Assert.Equal(end, keys.WriteLimits.Decide(PlainCost.Of(write, keys.Store, keys.WriteLimits, 1, isLogApplied: false), null));
+    }
+
+    [Fact]
+    public void A_nearly_full_disk_takes_no_smaller_value_whose_condition_may_fail()
+    {
+        keys.Ask("SET", "k", new string('o', 1_000));
+        keys.IsDiskLow = true;
+        var draft = new CommandDraft(CommandKind.Set, 1, 900, new WriteOptions { Condition = new Condition { MustNotExist = true } });
+        "k"u8.CopyTo(draft.Key);
+        draft.Seal();
+
+        Assert.Equal(CommandEnd.NoSpace, keys.Decide(draft.Bytes));
+    }
+
+    [Fact]
     public void A_mark_opens_no_reserve_for_other_keys()
     {
         (keys.Mark, keys.HasSpace, keys.HasReserve) = (new WorkerMark(1 << 20), false, true);

@@ -41,10 +41,12 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         int count = 0;
         List<WriteOperation>? inDoubt = null;
         long indexedBytes = 0;
+        bool isLogApplied = state.AppliedIndex == core.LastIndex;
         for (int taken = 0; taken < options.MaxBatchEntries && bytes < options.MaxBatchBytes && core.TakesProposals;)
         {
             if (!writes.TryTakePassing(out WriteOperation? write)) break;
-            (CommandEnd end, long growth) = write.NeedsSpace && limits.AreInForce ? Admit(write, limits, indexedBytes) : default;
+            (CommandEnd end, long growth) =
+                write.NeedsSpace && limits.AreInForce ? Admit(write, limits, indexedBytes, isLogApplied) : default;
             if (end == CommandEnd.EntryFull)
             {
                 writes.Hold(write); // the writes of other clients must not wait for an index (P18)
@@ -166,9 +168,9 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     }
 
     /// <summary>Returns the decision about a write, and the bytes by which it grows indexed keys.</summary>
-    private (CommandEnd End, long IndexedBytes) Admit(WriteOperation write, in WriteLimits limits, long indexedInBatchBytes)
+    private (CommandEnd End, long IndexedBytes) Admit(WriteOperation write, in WriteLimits limits, long indexedInBatchBytes, bool isLogApplied)
     {
-        WriteCost cost = PlainCost.Of(write.Command, store, limits, options.MaxBatchEntries);
+        WriteCost cost = PlainCost.Of(write.Command, store, limits, options.MaxBatchEntries, isLogApplied);
         return (limits.Decide(cost, indexedInBatchBytes), Math.Max(0, cost.IndexedBytes ?? 0));
     }
 

@@ -14,7 +14,9 @@ public static class PlainCost
     /// <param name="store">The applied state. Writes that are under way do not count.</param>
     /// <param name="limits">The limits of its batch.</param>
     /// <param name="batchWrites">The most writes in a batch.</param>
-    public static WriteCost Of(ReadOnlySpan<byte> command, KeyValueStore store, in WriteLimits limits, int batchWrites)
+    /// <param name="isLogApplied">False if entries before its batch may still change the old value.</param>
+    public static WriteCost Of(
+        ReadOnlySpan<byte> command, KeyValueStore store, in WriteLimits limits, int batchWrites, bool isLogApplied = true)
     {
         ArgumentNullException.ThrowIfNull(store);
         var kind = (CommandKind)command[0];
@@ -40,7 +42,14 @@ public static class PlainCost
             if (limits.Decide(cost, null) == CommandEnd.Done && txn.Else.Length > 0) cost = Of(txn, txn.Else, store, limits);
         }
 
-        return limits.IsShort && Command.IsKeyed(command) ? cost with { Bytes = Math.Max(1, cost.Bytes) } : cost; // its answer is kept
+        if (!limits.IsShort) return cost;
+
+        // A write whose condition fails fills the log, and frees nothing.
+        if (limits.IsDiskLow && (kind == CommandKind.Txn || !view.Options.IsEmpty)) cost.Bytes = Math.Max(0, cost.Bytes);
+
+        // A pending RENAME may take the old value to another key. Such errors add up, so they get only half of the reserve.
+        bool mayGrow = !isLogApplied && limits.WritableBytes <= 0 && limits.UsedReserve >= 0.5 && kind != CommandKind.Touch;
+        return mayGrow || Command.IsKeyed(command) ? cost with { Bytes = Math.Max(1, cost.Bytes) } : cost; // a keyed answer is kept
     }
 
     private static WriteCost Of(in TxnView txn, TxnOperationAt[] branch, KeyValueStore store, in WriteLimits limits)

@@ -396,7 +396,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         }
 
         WriteCost cost = tally.End(growth, stores, Mark, out int markedBytes);
-        MarkedBytes = markedBytes;
+
+        // A worker that adds follow-up jobs must keep its allowance for the day on which it needs it.
+        bool keepsAllowance = markedBytes > Mark?.TakenBytes
+            && tally.Limits.Decide(cost with { IsAllowed = false }, null) == CommandEnd.Done;
+        MarkedBytes = keepsAllowance ? Mark!.TakenBytes : markedBytes;
         cost.IsGroup = mayFillGroup && cost.Bytes > MaxEntryBytes;
         Refuse(tally.Limits.Decide(cost, IsLong ? null : IndexedGrowthBytes));
         WaitsForIndexes = Verdict == CommandEnd.EntryFull;
