@@ -60,6 +60,14 @@ internal sealed class Node(string name, string folder, string? join = null, para
         return Process;
     }
 
+    /// <summary>Starts a process on a small disk that only it sees. The disk disappears when the process ends.</summary>
+    public void StartOnSmallDisk(int mebibytes)
+    {
+        Directory.CreateDirectory(folder);
+        string[] unshare = Environment.IsPrivilegedProcess ? ["unshare", "--mount"] : ["unshare", "--map-root-user", "--mount"];
+        Start([.. unshare, "sh", "-c", $"mount -t tmpfs -o size={mebibytes}m none \"$0\" && exec \"$@\"", folder]);
+    }
+
     /// <summary>Starts the node and waits until it is ready.</summary>
     public async Task StartReadyAsync()
     {

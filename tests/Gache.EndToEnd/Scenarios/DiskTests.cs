@@ -60,10 +60,7 @@ public sealed class DiskTests
     {
         using var folder = new TestFolder();
         await using var node = new Node("node", folder["data"]) { From = folder.Path };
-        Directory.CreateDirectory(node.Folder);
-        // Mounts a small disk that only this process sees. It disappears when the process ends.
-        string[] unshare = Environment.IsPrivilegedProcess ? ["unshare", "--mount"] : ["unshare", "--map-root-user", "--mount"];
-        node.Start([.. unshare, "sh", "-c", $"mount -t tmpfs -o size={SmallDiskMiB}m none \"$0\" && exec \"$@\"", node.Folder]);
+        node.StartOnSmallDisk(SmallDiskMiB);
         await node.ReadyAsync();
         byte[] value = new byte[1 << 20];
         Random.Shared.NextBytes(value);

@@ -3,18 +3,22 @@ using Gache.Outside.Libraries;
 
 namespace Gache.Outside.Queues;
 
-/// <summary>Each queue recovers from a large backlog at a follower, while leaders are killed. DESIGN.md describes the trial.</summary>
+/// <summary>Each queue drains a backlog at a follower, while leaders are killed (P10). DESIGN.md describes the trial.</summary>
 public sealed class BacklogTests
 {
     private const string Python = "/usr/bin/python3";
 
     private static readonly string Sources = Path.Combine(ServerBinary.Root, "tests/Gache.Outside/Queues");
 
-    [Fact(Explicit = true)]
-    public async Task Sidekiq_recovers_from_a_backlog()
+    [Theory]
+    [InlineData(BacklogLimit.Memory)]
+    [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.None, Explicit = true)]
+    public async Task Sidekiq_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = Path.Combine(Sources, "sidekiq/backlog.rb");
-        await using BacklogTrial trial = await BacklogTrial.StartAsync("Sidekiq", "/usr/bin/ruby", program);
+        await using BacklogTrial trial =
+            await BacklogTrial.StartAsync("Sidekiq", limit, "queue:,schedule,retry,dead", "/usr/bin/ruby", program);
         trial.StartWorker("/usr/bin/sidekiq", "-r", program);
         await trial.PauseAsync();
         await trial.FillAsync();
@@ -24,12 +28,17 @@ public sealed class BacklogTests
         await trial.CleanAsync();
     }
 
-    /// <summary>Celery keeps no failed jobs, so each job asks for its own retry.</summary>
-    [Fact(Explicit = true)]
-    public async Task Celery_recovers_from_a_backlog()
+    /// <summary>Celery keeps no failed jobs, so each job asks for its own retry. A full backlog would refuse that as a new job.</summary>
+    [Theory]
+    [InlineData(BacklogLimit.Memory)]
+    [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.None, Explicit = true)]
+    public async Task Celery_recovers_from_a_backlog(BacklogLimit limit)
     {
         const int Workers = 4;
-        await using BacklogTrial trial = await BacklogTrial.StartAsync("Celery", Python, "-m", "backlog");
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("Celery", limit, "celery,unacked", Python, "-m", "backlog");
+        trial.HasFailures = limit == BacklogLimit.None;
+        trial.Variables["FAILURES"] = trial.HasFailures ? "yes" : "no";
         trial.Variables["WORKERS"] = $"{Workers}";
         trial.Variables["PYTHONPATH"] = Path.Combine(Sources, "celery");
         trial.Variables["PYTHONDONTWRITEBYTECODE"] = "1";
@@ -41,11 +50,14 @@ public sealed class BacklogTests
         await trial.CleanAsync();
     }
 
-    [Fact(Explicit = true)]
-    public async Task BullMQ_recovers_from_a_backlog()
+    [Theory]
+    [InlineData(BacklogLimit.Memory)]
+    [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.None, Explicit = true)]
+    public async Task BullMQ_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = Path.Combine(Sources, "bullmq/backlog.js");
-        await using BacklogTrial trial = await BacklogTrial.StartAsync("BullMQ", "node", program);
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("BullMQ", limit, "bull:", "node", program);
         trial.Variables["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "bullmq"));
         trial.StartWorker("node", program, "work");
         await trial.PauseAsync();
@@ -55,12 +67,31 @@ public sealed class BacklogTests
         await trial.CleanAsync();
     }
 
+    [Theory]
+    [InlineData(BacklogLimit.Memory)]
+    [InlineData(BacklogLimit.Disk)]
+    public async Task RQ_recovers_from_a_backlog(BacklogLimit limit)
+    {
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("RQ", limit, "rq:", Python, "-m", "backlog");
+        trial.Variables["PYTHONPATH"] = Path.Combine(Sources, "rq");
+        trial.Variables["PYTHONDONTWRITEBYTECODE"] = "1";
+        await trial.PauseAsync();
+        await trial.FillAsync();
+        for (int n = 0; n < 2; n++) trial.StartWorker(Python, "-m", "backlog", "work");
+        await trial.ResumeAsync();
+        await trial.RetryAsync();
+        await trial.CleanAsync();
+    }
+
     /// <summary>Hangfire has no command to pause, so its workers start late.</summary>
-    [Fact(Explicit = true)]
-    public async Task Hangfire_recovers_from_a_backlog()
+    [Theory]
+    [InlineData(BacklogLimit.Memory)]
+    [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.None, Explicit = true)]
+    public async Task Hangfire_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = ServerBinary.BuiltWithThis("tests/programs/Gache.RedisLibraries", "Gache.RedisLibraries");
-        await using BacklogTrial trial = await BacklogTrial.StartAsync("Hangfire", program, "hangfire-backlog");
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("Hangfire", limit, "{hangfire}:", program, "hangfire-backlog");
         trial.Variables["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0"; // spinning threads would take the processors of the nodes
         await trial.FillAsync();
         trial.StartWorker(program, "hangfire-backlog", "work");

@@ -4,38 +4,72 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside.Queues;
 
-/// <summary>Three nodes with default limits, and the steps of one queue through a backlog. DESIGN.md describes the steps.</summary>
+/// <summary>Three nodes, and the steps of one queue through a backlog. DESIGN.md describes the steps.</summary>
 internal sealed class BacklogTrial : IAsyncDisposable
 {
-    private static readonly int Jobs =
-        int.Parse(Environment.GetEnvironmentVariable("GACHE_BACKLOG_JOBS") ?? "200000", CultureInfo.InvariantCulture);
+    /// <summary>A queue counts as long from 100 jobs on.</summary>
+    private const int JobsAtLimit = 400;
 
-    private static readonly TimeSpan StepTimeout = Wait.Deadline + TimeSpan.FromMilliseconds(30L * Jobs);
+    private const int SmallDiskMiB = 450;
+
+    private static readonly int JobsWithoutLimit =
+        int.Parse(Environment.GetEnvironmentVariable("GACHE_BACKLOG_JOBS") ?? "200000", CultureInfo.InvariantCulture);
 
     private readonly string name;
     private readonly string[] program;
+    private readonly BacklogLimit limit;
     private readonly Shard shard;
     private readonly JobJournal journal;
     private readonly List<ChildProcess> workers = [];
     private readonly Stopwatch clock = Stopwatch.StartNew();
+    private FullBacklog? full;
 
-    private BacklogTrial(string name, string[] program, Shard shard)
+    private BacklogTrial(string name, string[] program, BacklogLimit limit, Shard shard, Node follower)
     {
-        (this.name, this.program, this.shard) = (name, program, shard);
+        (this.name, this.program, this.limit, this.shard, Follower) = (name, program, limit, shard, follower);
         journal = new JobJournal(shard.Folder["journal"]);
         Variables = new() { ["ADDRESS"] = Follower.Api, ["JOBS"] = $"{Jobs}" };
     }
 
+    /// <summary>False if no job fails.</summary>
+    public bool HasFailures { get; set; } = true;
+
     /// <summary>The environment of the queue's processes.</summary>
     public Dictionary<string, string> Variables { get; }
 
-    private Node Follower => shard.Nodes[^1];
+    private Node Follower { get; }
 
-    /// <summary>Starts the nodes. <paramref name="program"/> is the command that takes the name of a step as its last argument.</summary>
-    public static async Task<BacklogTrial> StartAsync(string name, params string[] program)
+    private int Jobs => limit == BacklogLimit.None ? JobsWithoutLimit : JobsAtLimit;
+
+    private TimeSpan StepTimeout => Wait.Deadline + TimeSpan.FromMilliseconds(30L * Jobs);
+
+    /// <summary>Starts the nodes.</summary>
+    /// <param name="name">The library.</param>
+    /// <param name="limit">The limit that the backlog meets.</param>
+    /// <param name="keys">The library's list for <c>--overflow</c>.</param>
+    /// <param name="program">The command that takes the name of a step as its last argument.</param>
+    public static async Task<BacklogTrial> StartAsync(string name, BacklogLimit limit, string keys, params string[] program)
     {
-        Assert.True(Jobs > 0 && Jobs % 10 == 0, "GACHE_BACKLOG_JOBS must be a multiple of 10");
-        return new BacklogTrial(name, program, await Shard.StartAsync(3, "--redis-mode", "standalone"));
+        Assert.True(JobsWithoutLimit > 0 && JobsWithoutLimit % 10 == 0, "GACHE_BACKLOG_JOBS must be a multiple of 10");
+        string[] options = limit == BacklogLimit.None
+            ? ["--redis-mode", "standalone"]
+            : ["--redis-mode", "standalone", "--max-memory", "32MiB", "--overflow", $"{keys},{FullBacklog.Queue}", .. Shard.Steady];
+        Shard shard = await Shard.StartAsync(2, options);
+        var follower = new Node("node3", shard.Folder["node3"], shard.First.Api, options) { From = shard.Folder.Path };
+        var trial = new BacklogTrial(name, program, limit, shard, follower);
+        try
+        {
+            if (limit == BacklogLimit.Disk) shard.Add(follower).StartOnSmallDisk(SmallDiskMiB);
+            else shard.Add(follower).Start();
+            await follower.ReadyAsync();
+            await shard.VotersAsync(3);
+            return trial;
+        }
+        catch
+        {
+            await trial.DisposeAsync();
+            throw;
+        }
     }
 
     public void StartWorker(params string[] command) => workers.Add(Start(command));
@@ -44,7 +78,8 @@ internal sealed class BacklogTrial : IAsyncDisposable
 
     public async Task FillAsync()
     {
-        await RunAsync("fill", KillOnRequestAsync);
+        await RunAsync("fill", limit == BacklogLimit.None ? KillOnRequestAsync : static _ => Task.CompletedTask);
+        if (limit != BacklogLimit.None) full = await FullBacklog.StartAsync(Follower, limit);
         journal.Refresh();
         Assert.Equal(0, journal.Done);
     }
@@ -62,21 +97,22 @@ internal sealed class BacklogTrial : IAsyncDisposable
     public async Task CleanAsync()
     {
         await WaitForJobsAsync(Jobs, null);
-        await RunAsync("clean", KillOnRequestAsync);
+        await (full?.EndAsync() ?? RunAsync("clean", KillOnRequestAsync));
         journal.Refresh();
         Report($"{journal.Done} done, {journal.Retried} retried, {journal.DoneTwice} done twice; term {await shard.TermAsync()}");
-        Assert.Equal((Jobs, Jobs / 10), (journal.Done, journal.Retried));
-        foreach (Node node in shard.Nodes) await node.ReadyAsync();
+        Assert.Equal((Jobs, HasFailures ? Jobs / 10 : 0), (journal.Done, journal.Retried));
+        foreach (Node node in shard.Running) await node.ReadyAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
         foreach (ChildProcess worker in workers) await worker.DisposeAsync();
+        if (full is not null) await full.DisposeAsync();
         journal.Dispose();
         await shard.DisposeAsync();
     }
 
-    private static async Task AssertSuccessAsync(ChildProcess step) =>
+    private async Task AssertSuccessAsync(ChildProcess step) =>
         Assert.True(await step.ExitAsync(StepTimeout) == 0, $"a step of {step.Name} has failed:\n{step.Log}");
 
     private ChildProcess Start(string[] command) => new(name, command[0], command[1..], shard.Folder.Path, Variables);

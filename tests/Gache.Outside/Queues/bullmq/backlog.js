@@ -13,8 +13,10 @@ const [host, port] = process.env.ADDRESS.split(':')
 const connection = { host, port: Number(port) }
 const queue = new Queue('backlog', { connection })
 
-async function perform({ data: { number, payload } }) {
+async function perform(job) {
+  const { number, payload } = job.data
   assert.equal(payload, PAYLOAD)
+  if (number % 5 === 0) await Promise.all([job.updateProgress(50), job.log('half of it is done')])
   const fails = number % 10 === 3 && !existsSync('repaired')
   writeSync(journal, `${fails ? 'failed' : 'done'} ${number} ${Date.now()}\n`)
   if (fails) throw new Error('not repaired yet')

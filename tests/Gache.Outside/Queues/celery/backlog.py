@@ -8,6 +8,7 @@ from celery import Celery
 
 JOBS = int(os.environ['JOBS'])
 WORKERS = int(os.environ['WORKERS'])
+FAILURES = os.environ['FAILURES'] == 'yes'
 PRODUCERS = 4
 PAYLOAD = 'x' * 1000
 
@@ -18,7 +19,7 @@ app = Celery('backlog', broker=f'redis://{os.environ["ADDRESS"]}/0')
 @app.task(name='backlog', bind=True)
 def perform(task, number, payload):
     assert payload == PAYLOAD, f'job {number} is damaged'
-    fails = number % 10 == 3 and task.request.retries == 0
+    fails = FAILURES and number % 10 == 3 and task.request.retries == 0
     os.write(journal, f'{"failed" if fails else "done"} {number} {time.time_ns() // 1_000_000}\n'.encode())
     if fails:
         raise task.retry(countdown=1)

@@ -1,0 +1,80 @@
+using Gache.EndToEnd.Harness;
+
+namespace Gache.Outside.Queues;
+
+/// <summary>The limit of <c>--overflow</c> that a backlog meets.</summary>
+public enum BacklogLimit
+{
+    /// <summary>The nodes have their default limits, and no list.</summary>
+    None,
+
+    /// <summary>Small jobs have filled the memory.</summary>
+    Memory,
+
+    /// <summary>Large jobs have filled the disk of a follower.</summary>
+    Disk,
+}
+
+/// <summary>A producer that takes all space that workers free, and an application that stores sessions beside it.</summary>
+internal sealed class FullBacklog : IAsyncDisposable
+{
+    /// <summary>The producer's queue. Nobody drains it.</summary>
+    public const string Queue = "ballast";
+
+    private const int Sessions = 300;
+
+    private readonly RespClient client;
+    private readonly string job;
+    private readonly List<string> refusedSessions = [];
+    private Task running = Task.CompletedTask;
+    private volatile bool isEnding;
+    private int refusedJobs;
+
+    private FullBacklog(RespClient client, string job) => (this.client, this.job) = (client, job);
+
+    /// <summary>Pushes jobs until one is refused, and goes on in the background.</summary>
+    public static async Task<FullBacklog> StartAsync(Node node, BacklogLimit limit)
+    {
+        var backlog = new FullBacklog(await RespClient.OpenAsync(node.Port), new('j', limit == BacklogLimit.Disk ? 20_000 : 1_500));
+        foreach (int count in new[] { 100, 1 })
+        {
+            string reply;
+            do reply = await backlog.PushAsync(count);
+            while (!IsRefusal(reply));
+            Assert.StartsWith(limit == BacklogLimit.Disk ? "-MISCONF" : "-OOM", reply, StringComparison.Ordinal);
+        }
+
+        backlog.running = Task.Run(backlog.RunAsync);
+        return backlog;
+    }
+
+    /// <summary>Stops, and checks that only the producer was refused.</summary>
+    public async Task EndAsync()
+    {
+        isEnding = true;
+        await running;
+        Assert.Empty(refusedSessions);
+        Assert.NotEqual(0, refusedJobs);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        isEnding = true;
+        client.Dispose();
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static bool IsRefusal(string reply) => reply.Split(' ')[0] is "-OOM" or "-MISCONF";
+
+    private Task<string> PushAsync(int count) => client.AskAsync(["LPUSH", Queue, .. Enumerable.Repeat(job, count)]);
+
+    private async Task RunAsync()
+    {
+        for (int round = 0; !isEnding; round++)
+        {
+            if (IsRefusal(await PushAsync(count: 10))) refusedJobs++;
+            string reply = await client.AskAsync("SET", $"session:{round % Sessions}", new string('s', 300 + (round % 7)), "EX", "600");
+            if (IsRefusal(reply)) refusedSessions.Add(reply);
+        }
+    }
+}

@@ -1,0 +1,50 @@
+"""RQ's part of the backlog trial: `python3 -m backlog work` runs a worker, and any other argument one step. See ../DESIGN.md."""
+import os
+import sys
+import time
+from datetime import timedelta
+
+from redis import Redis
+from rq import Queue, Worker, get_current_job, suspension
+
+JOBS = int(os.environ['JOBS'])
+PAYLOAD = 'x' * 1000
+
+journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
+redis = Redis.from_url(f'redis://{os.environ["ADDRESS"]}')
+queue = Queue(connection=redis)
+
+
+def perform(number, payload):
+    assert payload == PAYLOAD, f'job {number} is damaged'
+    job = get_current_job()
+    job.meta['progress'] = 50
+    job.save_meta()
+    fails = number % 10 == 3 and not os.path.exists('repaired')
+    os.write(journal, f'{"failed" if fails else "done"} {number} {time.time_ns() // 1_000_000}\n'.encode())
+    if fails:
+        raise RuntimeError('not repaired yet')
+
+
+def work():
+    Worker([queue], connection=redis).work(with_scheduler=True, logging_level='CRITICAL')
+
+
+def fill():
+    for number in range(JOBS):
+        queue.enqueue_in(timedelta(seconds=1), 'backlog.perform', number, PAYLOAD)
+
+
+def retry():
+    failed = queue.failed_job_registry
+    while failed.count < JOBS // 10:
+        time.sleep(0.1)
+    open('repaired', 'w').close()
+    for job in failed.get_job_ids():
+        failed.requeue(job)
+
+
+if __name__ == '__main__':
+    steps = {'work': work, 'fill': fill, 'retry': retry}
+    steps |= {'pause': lambda: suspension.suspend(redis), 'resume': lambda: suspension.resume(redis)}
+    steps[sys.argv[1]]()
