@@ -183,9 +183,13 @@ public sealed class BacklogTests : IDisposable
     {
         (bool HasSpace, bool IsDiskLow, int Percent)[] states =
             [(false, false, 100), (true, true, 10), (true, false, 86), (true, false, 91)];
+        string[] names = ["session", "{q}:job"];
         int[] lengths = [10, 1_000, 1_001, 20_000];
         foreach (var (state, key, old, length) in
-            from state in states from key in (string[])["session", "{q}:job"] from old in lengths from length in lengths
+            from state in states
+            from key in names
+            from old in lengths
+            from length in lengths
             select (state, key, old, length))
         {
             (keys.HasSpace, keys.IsDiskLow, keys.Backlog) = (true, false, null);
