@@ -1,5 +1,4 @@
 using Gache.Replication.Proposals;
-using Gache.Replication.Requests;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Xunit;
