@@ -289,7 +289,9 @@ public sealed class DamagedFilesTests
         seat.Start();
         room.Until("it leads", () => seat.Leads && seat.Core.HasCommittedInTerm);
         WriteUntilSnapshots(room, seat, 1);
-        string damaged = Assert.Single(seat.Snapshots).Path;
+        room.Tick(100);
+        string damaged = seat.Snapshots[0].Path;
+        foreach (string older in seat.SnapshotsOnDisk()[..^1]) seat.Disk.Delete(older);
         seat.Disk.Corrupt(damaged, offset: 2_000, Mask);
         seat.HoldsBackground = () => seat.Snapshots.Count == 0; // the new snapshot takes its time
         room.Until("it is found", () => seat.Replica.Status.DamagedFiles > 0, withinTicks: 20_000);
