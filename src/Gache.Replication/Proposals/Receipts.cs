@@ -10,7 +10,7 @@ namespace Gache.Replication.Proposals;
 /// <remarks>
 /// It waits for the receipts of this member's own requests, and keeps those for nodes of other shards until they ask.
 /// Redis commands have their whole receipt in their entry. Plain writes have an entry each, so their receipt comes in parts.
-/// A part that is missing when the term is over will never come. Nor will it after the index at which the leader has closed the request.
+/// A missing part will never come once the term is over, or the index at which the leader has closed the request is applied.
 /// </remarks>
 /// <param name="process">Differs between all processes, and between the members that one process is in turn.</param>
 /// <param name="store">Has the values that receipts name.</param>
@@ -111,7 +111,12 @@ internal sealed class Receipts(
 
     private ReceiptRing RingOf(ReceiptId id) => (id.Number & ForeignRequest.WaitsFlag) == 0 ? kept : keptOfWaits;
 
-    private bool IsWanted(ReceiptId id) => IsKept(id) || (id.Process == process && WaitFor(id.Number) is not null);
+    /// <summary>Returns true if a receipt is needed. The wait is null if it is kept for a node of another shard.</summary>
+    private bool IsWanted(ReceiptId id, out ReceiptWait? wait)
+    {
+        wait = !IsKept(id) && id.Process == process ? WaitFor(id.Number) : null;
+        return IsKept(id) || wait is not null;
+    }
 
     private ReceiptWait? WaitFor(ulong number)
     {
@@ -119,13 +124,13 @@ internal sealed class Receipts(
     }
 
     /// <summary>Makes the outcome of a request unknown, because its receipt cannot be read.</summary>
-    private void Lose(ReceiptId id, ulong index)
+    private void Lose(ReceiptId id, ReceiptWait? wait, ulong index)
     {
-        if (IsKept(id))
+        if (wait is null)
         {
             lock (gate) RingOf(id).NoteGap(index);
         }
-        else if (WaitFor(id.Number) is { } wait && wait.TryDecide(default))
+        else if (wait.TryDecide(default))
         {
             afterStep(wait.Complete);
         }
@@ -138,28 +143,28 @@ internal sealed class Receipts(
             while (effects.TryReadReceipt(out ReceiptId logged, out ReadOnlySpan<byte> content))
             {
                 ReceiptId id = NamedValues.PlainIdOf(logged);
-                if (!IsWanted(id)) continue;
-                if (NamedValues.TryRestore(store, logged, ref content)) AddPart(entry, id, position: 0, content);
-                else Lose(id, entry.Index);
+                if (!IsWanted(id, out ReceiptWait? wait)) continue;
+                if (NamedValues.TryRestore(store, logged, ref content)) AddPart(entry, id, wait, position: 0, content);
+                else Lose(id, wait, entry.Index);
                 RestoredBytes += content.Length;
             }
         }
-        else if (WriteTag.Of(entry.Payload.Span) is { } tag && IsWanted(tag.Request))
+        else if (WriteTag.Of(entry.Payload.Span) is { } tag && IsWanted(tag.Request, out ReceiptWait? wait))
         {
             bool waitsOn = tag.IsTry && result.Status == ApplyStatus.ConditionFailed;
-            if (!waitsOn) AddPart(entry, tag.Request, tag.Position, WriteResults.Encode(tag.Position, result));
+            if (!waitsOn) AddPart(entry, tag.Request, wait, tag.Position, WriteResults.Encode(tag.Position, result));
         }
     }
 
-    private void AddPart(in Entry entry, ReceiptId id, int position, ReadOnlySpan<byte> part)
+    private void AddPart(in Entry entry, ReceiptId id, ReceiptWait? wait, int position, ReadOnlySpan<byte> part)
     {
-        if (IsKept(id))
+        if (wait is null)
         {
             lock (gate) RingOf(id).Add(id, position, entry.Index, part);
             return;
         }
 
-        if (WaitFor(id.Number) is not { } wait || wait.Term != entry.Term) return;
+        if (wait.Term != entry.Term) return;
         wait.Parts.Add(part);
         if (wait.Parts.IsWhole && wait.TryDecide(wait.Parts.Final)) afterStep(wait.Complete);
     }
