@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Node.Clients;
+using Gache.Primitives;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Hosting.Sockets;
 using Gache.Tests;

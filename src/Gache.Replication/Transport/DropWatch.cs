@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Gache.Primitives;
 
 namespace Gache.Replication.Transport;
 
@@ -15,13 +15,6 @@ namespace Gache.Replication.Transport;
 /// <param name="close">Closes the connection for a reason.</param>
 internal sealed class DropWatch(Socket socket, TimeProvider time, Action<string> close)
 {
-    // linux/tcp.h: TCP_INFO, and the offsets in its struct tcp_info.
-    private const int TcpInfoOption = 11;
-    private const int RetransmitsAt = 2;
-    private const int ProbesAt = 3;
-    private const int UnackedAt = 24;
-    private const int NotSentBytesAt = 144;
-
     private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(200);
 
     private bool isWatching;
@@ -50,23 +43,7 @@ internal sealed class DropWatch(Socket socket, TimeProvider time, Action<string>
     }
 
     /// <summary>Returns the kernel's timeouts since the peer has last acknowledged anything; null if no byte waits for that.</summary>
-    private int? CountTimeouts()
-    {
-        Span<byte> info = stackalloc byte[NotSentBytesAt + sizeof(uint)];
-        try
-        {
-            socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpInfoOption, info);
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            return null;
-        }
-
-        // If this machine's own firewall drops a packet, the kernel counts it as not sent, and counts probes.
-        uint waiting = BinaryPrimitives.ReadUInt32LittleEndian(info[UnackedAt..])
-            | BinaryPrimitives.ReadUInt32LittleEndian(info[NotSentBytesAt..]);
-        return waiting == 0 ? null : Math.Max(info[RetransmitsAt], info[ProbesAt]);
-    }
+    private int? CountTimeouts() => TcpState.Of(socket) is { HasWaitingData: true } state ? state.Timeouts : null;
 
     private async Task<bool> CanConnectAsync()
     {

@@ -5,7 +5,6 @@ using System.Text;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Server.Hosting.Clients;
-using Gache.Server.Hosting.Sockets;
 
 namespace Gache.Server.Resp;
 

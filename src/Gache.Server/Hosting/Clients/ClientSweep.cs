@@ -1,4 +1,5 @@
 using Gache.Node.Clients;
+using Gache.Primitives;
 using Gache.Server.Hosting.Sockets;
 
 namespace Gache.Server.Hosting.Clients;

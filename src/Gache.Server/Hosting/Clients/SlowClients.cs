@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net;
 using System.Net.Sockets;
 using Gache.Cluster.Watches;
 using Gache.Node.Clients;
@@ -126,7 +127,7 @@ internal sealed class SlowClients(TimeProvider time, int pieceBytes = ApiSetting
     }
 
     /// <summary>Logs that the node disconnects the client of a socket.</summary>
-    public void Report(Socket? socket, SlowReason reason) => log?.Disconnected(TcpState.ClientOf(socket), reason);
+    public void Report(Socket? socket, SlowReason reason) => log?.Disconnected(ClientOf(socket), reason);
 
     /// <summary>
     /// Frees some of a resource that is used up. It cuts off the client that has stood still longest among those that hold some, if that is
@@ -197,6 +198,21 @@ internal sealed class SlowClients(TimeProvider time, int pieceBytes = ApiSetting
         }
 
         return true;
+    }
+
+    /// <summary>Returns the address of a socket's client, for the log.</summary>
+    private static string ClientOf(Socket? socket)
+    {
+        try
+        {
+            if (LoopConnection.Unmapped(socket?.RemoteEndPoint) is IPEndPoint address) return address.ToString();
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // The connection is closed already.
+        }
+
+        return socket?.AddressFamily == AddressFamily.Unix ? "at the Unix socket" : "of an unknown address";
     }
 
     private static Predicate<object> HolderOf(object? held, object? alsoHeld, Predicate<object>? holdsMore = null) =>

@@ -1,15 +1,14 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
-namespace Gache.Server.Hosting.Sockets;
+namespace Gache.Primitives;
 
 /// <summary>The kernel's view of a TCP connection.</summary>
 /// <param name="Retransmits">How often the oldest data was sent again without an acknowledgement.</param>
 /// <param name="Probes">The unanswered probes in a row: those of keepalive, or those that ask a full receiver for space.</param>
 /// <param name="SinceSent">The time since data last left. A full receiver gets data only after its program has read some.</param>
 /// <param name="SinceAcknowledged">The time since the other machine last acknowledged something, even a probe.</param>
-internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan SinceSent, TimeSpan SinceAcknowledged)
+public readonly record struct TcpState(int Retransmits, int Probes, TimeSpan SinceSent, TimeSpan SinceAcknowledged)
 {
     // From Linux's struct tcp_info. .NET has no names for these.
     private const int TcpLevel = 6;
@@ -37,6 +36,12 @@ internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan S
 
     /// <summary>True while the kernel holds data that it has not sent yet.</summary>
     public bool HasUnsentData { get; private init; }
+
+    /// <summary>True while data waits to be sent or acknowledged.</summary>
+    public bool HasWaitingData => HasDataInFlight || HasUnsentData;
+
+    /// <summary>The timeouts since the other machine last answered. A packet that the own firewall drops counts as a probe.</summary>
+    public int Timeouts => Math.Max(Retransmits, Probes);
 
     /// <summary>True while the receiver has no space for the data that waits.</summary>
     public bool IsReceiverFull => HasUnsentData && !HasDataInFlight;
@@ -66,23 +71,7 @@ internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan S
         static TimeSpan TimeAt(ReadOnlySpan<byte> field) => TimeSpan.FromMilliseconds(MemoryMarshal.Read<uint>(field));
     }
 
-    /// <summary>Returns the address of a socket's client, for the log.</summary>
-    public static string ClientOf(Socket? socket)
-    {
-        try
-        {
-            if (LoopConnection.Unmapped(socket?.RemoteEndPoint) is IPEndPoint address) return address.ToString();
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            // The connection is closed already.
-        }
-
-        return socket?.AddressFamily == AddressFamily.Unix ? "at the Unix socket" : "of an unknown address";
-    }
-
     /// <summary>Returns true if the other machine has answered nothing for this long, although it was asked several times.</summary>
-    /// <remarks>Returns false if no data waits for that machine. <see cref="Keepalive"/> ends an idle connection.</remarks>
-    public bool IsSilentFor(TimeSpan time) =>
-        (HasDataInFlight || HasUnsentData) && SinceAcknowledged >= time && Math.Max(Retransmits, Probes) >= LeastUnanswered;
+    /// <remarks>Returns false if no data waits for that machine. Keepalive ends an idle connection.</remarks>
+    public bool IsSilentFor(TimeSpan time) => HasWaitingData && SinceAcknowledged >= time && Timeouts >= LeastUnanswered;
 }
