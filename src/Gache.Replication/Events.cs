@@ -116,7 +116,8 @@ internal static partial class Events
 
     [LoggerMessage(EventId = 193, Level = LogLevel.Information,
         Message = "{Deletion} began at {Date}. To get this shard's keys back: gache import --as-of {Place}{Selection} --at {Address}")]
-    public static partial void DeletionBegan(this ILogger log, string deletion, string date, string place, string selection, string address);
+    public static partial void DeletionBegan(
+        this ILogger log, string deletion, string date, string place, string selection, string address);
 
     [LoggerMessage(EventId = 194, Level = LogLevel.Warning, Message = "this node cannot maintain its history files (--keep-log): {Why}")]
     public static partial void PastFailed(this ILogger log, string why);

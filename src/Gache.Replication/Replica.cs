@@ -441,7 +441,9 @@ public sealed class Replica : ITransportEvents
         PeerIdentity identity = parts.Identity;
         if (expectedReceiver != identity.Node)
         {
-            if (dialler.Cluster == identity.Cluster && dialler.Shard == identity.Shard) Post(() => step.Members.Peers.MeetMistaken(dialler));
+            if (dialler.Cluster == identity.Cluster && dialler.Shard == identity.Shard)
+                Post(() => step.Members.Peers.MeetMistaken(dialler));
+
             return $"node {expectedReceiver} is not at {identity.RaftAddress}. Node {identity.Node} of shard {identity.Shard} answers there";
         }
 
@@ -450,7 +452,9 @@ public sealed class Replica : ITransportEvents
         if (dialler.Shard != identity.Shard)
             return $"node {dialler.Node} belongs to shard {dialler.Shard}, but this node belongs to shard {identity.Shard}";
         if (dialler.FeatureLevel < parts.Store.FeatureLevel) return KnownPeers.TooOld(dialler);
-        if (!step.Members.Peers.TakesMoves && Status.Members.FirstOrDefault(member => member.Node == dialler.Node) is { RaftAddress.Length: > 0 } known && known.RaftAddress != dialler.RaftAddress)
+        if (!step.Members.Peers.TakesMoves
+            && Status.Members.FirstOrDefault(member => member.Node == dialler.Node) is { RaftAddress.Length: > 0 } known
+            && known.RaftAddress != dialler.RaftAddress)
             return KnownPeers.NotMovedYet(dialler, known.RaftAddress);
         Post(() => step.Members.Peers.Meet(dialler));
         return null;

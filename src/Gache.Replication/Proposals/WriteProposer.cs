@@ -168,7 +168,8 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     }
 
     /// <summary>Returns the decision about a write, and the bytes by which it grows indexed keys.</summary>
-    private (CommandEnd End, long IndexedBytes) Admit(WriteOperation write, in WriteLimits limits, long indexedInBatchBytes, bool isLogApplied)
+    private (CommandEnd End, long IndexedBytes) Admit(
+        WriteOperation write, in WriteLimits limits, long indexedInBatchBytes, bool isLogApplied)
     {
         WriteCost cost = PlainCost.Of(write.Command, store, limits, options.MaxBatchEntries, isLogApplied);
         return (limits.Decide(cost, indexedInBatchBytes), Math.Max(0, cost.IndexedBytes ?? 0));

@@ -1,6 +1,6 @@
 namespace Gache.Store.Admission;
 
-/// <summary>What a plain write or a rehearsed command adds to each amount that has a limit.</summary>
+/// <summary>The growth of each limited amount by a plain write or a rehearsed command.</summary>
 public record struct WriteCost
 {
     private const int LargeBytes = 4_096;
@@ -61,7 +61,7 @@ public record struct WriteCost
     private readonly bool IsTemporary => Expires || Reserve != ReserveShare.None;
 }
 
-/// <summary>Who has probably sent a write to listed keys. Lower ranks are refused first.</summary>
+/// <summary>The probable sender of a write to listed keys. Lower ranks are refused first.</summary>
 public enum WriteRank
 {
     /// <summary>It lengthens a long queue, or adds over 4 KiB.</summary>

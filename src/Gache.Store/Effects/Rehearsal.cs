@@ -422,7 +422,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
     /// <param name="Source">The key that had its last value before the command; empty if the value is no such copy.</param>
     /// <param name="Kept">The rest of its document from before the command, if only splices have changed it.</param>
-    /// <param name="Old">What the limits have counted of it before the command.</param>
+    /// <param name="Old">Its items and indexed bytes before the command.</param>
     private record struct ChangedKey(
         int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null,
         ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null, CostTally.OldKey Old = default);

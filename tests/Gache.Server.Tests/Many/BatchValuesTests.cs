@@ -31,7 +31,8 @@ public sealed class BatchValuesTests
         ApiSettings settings = node.Host.Settings;
         var run = new BatchRun(new ManyWork(router, settings.ForwardTimeout).RunAsync, router, followsLeader: true);
         var batch = new BatchEndpoint(
-            settings, run, new ByteBudget(MemoryBudgets.BatchBodies.MaxBytes), new ByteBudget(MemoryBudgets.MultiKeyAnswers.MaxBytes), node.Host.Parts.Clients,
+            settings, run, new ByteBudget(MemoryBudgets.BatchBodies.MaxBytes), new ByteBudget(MemoryBudgets.MultiKeyAnswers.MaxBytes),
+            node.Host.Parts.Clients,
             node.Host.Parts.Top);
         using var answer = new MemoryStream();
         var context = new DefaultHttpContext { Response = { Body = answer }, Request = { Body = new MemoryStream([.. "{\"op\":\"set\",\"key\":\"a\",\"value\":\"1\"}\n"u8, .. System.Text.Encoding.ASCII.GetBytes(AllGets)]) } };

@@ -57,7 +57,8 @@ public sealed class ForwardBoundsTests
     {
         await using TestNode node = await TestNode.StartAsync();
         long held = 0;
-        var handler = new ForwardHandler(node.Host.Dispatcher.AnswerAsync, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes, () => held));
+        var handler = new ForwardHandler(
+            node.Host.Dispatcher.AnswerAsync, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes, () => held));
         Assert.Equal(201, (await AskAsync(handler, "PUT", "/key/a", new byte[ValueBytes]))?.Status);
         held = MemoryBudgets.AnswersToNodes.MaxBytes - ValueBytes + 1; // by answers that no peer reads
 
@@ -79,7 +80,8 @@ public sealed class ForwardBoundsTests
     {
         await using TestNode node = await TestNode.StartAsync();
         long held = MemoryBudgets.AnswersToNodes.MaxBytes; // by answers that no peer reads
-        var handler = new ForwardHandler(node.Host.Dispatcher.AnswerAsync, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes, () => held));
+        var handler = new ForwardHandler(
+            node.Host.Dispatcher.AnswerAsync, new ByteBudget(MemoryBudgets.AnswersToNodes.MaxBytes, () => held));
         byte[] reads = [.. "{\"then\":[{\"op\":\"add\",\"key\":\"a\",\"value\":1},{\"op\":\"get\",\"key\":\"a\"}]}"u8];
         ForwardedAnswer? refused = await AskAsync(handler, "POST", "/txn", reads);
         Assert.Equal((429, 0), (refused!.Status, node.Shard.Writes));
