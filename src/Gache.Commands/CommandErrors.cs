@@ -59,12 +59,16 @@ public static class CommandErrors
         + $"{access switch { KeyAccess.Read => "--read", KeyAccess.Write => "--write", _ => "--read and --write" }} with its prefix";
 
     /// <summary>Reads the number of a database.</summary>
+    /// <param name="text">The number, from 0 to 15.</param>
+    /// <param name="present">The caller's database. No number leads out of its application (P13).</param>
+    /// <param name="database">The database that has this number for the caller.</param>
     /// <returns>The error, or null.</returns>
-    public static string? OfDatabase(ReadOnlySpan<byte> text, out int database)
+    public static string? OfDatabase(ReadOnlySpan<byte> text, int present, out int database)
     {
         bool isNumber = Numbers.TryParse(text, out long number);
-        database = number is >= 0 and < Databases.Count ? (int)number : 0;
-        return !isNumber ? NotANumber : database != number ? "ERR DB index is out of range" : null;
+        bool isInRange = number is >= 0 and < Databases.Count;
+        database = Databases.Of(Databases.ApplicationOf(present), isInRange ? (int)number : 0);
+        return !isNumber ? NotANumber : !isInRange ? "ERR DB index is out of range" : null;
     }
 
     /// <summary>Returns the error for a value that is larger than allowed.</summary>

@@ -7,7 +7,7 @@ namespace Gache.Commands;
 
 /// <summary>The keys of one database, by the names that its clients use. The members are those of <see cref="Keyspace"/>.</summary>
 /// <param name="Stored">The keys of all databases.</param>
-/// <param name="Database">0 to 15.</param>
+/// <param name="Database">Any of the <see cref="Databases"/>.</param>
 public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
 {
     /// <inheritdoc cref="Keyspace.Date"/>

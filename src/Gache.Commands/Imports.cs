@@ -129,7 +129,7 @@ public static class Imports
         {
             if (at + 2 >= args.Count || !Numbers.TryParse(args.Span(at + 1), out long count) || count < 1 || count > args.Count - at - 2)
                 return CommandErrors.Syntax;
-            if (CommandErrors.OfDatabase(args.Span(at), out int database) is { } wrong) return wrong;
+            if (CommandErrors.OfDatabase(args.Span(at), context.Keys.Database, out int database) is { } wrong) return wrong;
             RespArgs command = args.Slice(at + 2, (int)count);
             context.Keys = context.Keys.In(database);
             if (Replay(context, command, keys) is { } error)

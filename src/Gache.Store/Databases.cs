@@ -1,16 +1,28 @@
+using Gache.Primitives;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
 
-/// <summary>The databases of the Redis protocol. Database N, from 1 to 15, is the hidden key prefix <c>\0gache/N/</c>.</summary>
-/// <remarks>A name is a key as a client of one database sees it. The prefix counts for the key's length, and for its slot.</remarks>
+/// <summary>The databases of the Redis protocol. Each but database 0 is a hidden key prefix.</summary>
+/// <remarks>
+/// The databases 0 to 15 are those of ordinary users, and N has the prefix <c>\0gache/N/</c>. From feature level 10 on, the application
+/// with the id A has the databases A × 16 to A × 16 + 15, and its clients see them as 0 to 15. Their prefix is <c>\0gache/</c> and the
+/// database in three bytes of seven bits, each with its top bit set. So no prefix has a brace or a sign of a pattern.
+/// A name is a key as a client of one database sees it. The prefix counts for the key's length, and for its slot.
+/// </remarks>
 public static class Databases
 {
-    /// <summary>The number of databases.</summary>
+    /// <summary>The number of databases that one client sees.</summary>
     public const int Count = 16;
 
     /// <summary>Stands for the database of a key that belongs to gache itself.</summary>
     public const int None = -1;
+
+    /// <summary>The highest id of an application. The id 0 stands for the ordinary users.</summary>
+    public const int MaxApplication = (1 << 21) / Count - 1;
+
+    private const byte TopBit = 0x80;
+    private const byte WideMark = byte.MaxValue;
 
     private static readonly byte[][] Prefixes =
     [
@@ -21,27 +33,36 @@ public static class Databases
     /// <remarks>Its tag gives slot 0, which clients compute for that name. It is not reserved, so scans and flushes find it.</remarks>
     private static readonly byte[] EmptyName = "\0empty-key{06S}"u8.ToArray();
 
+    /// <summary>Returns the database that the clients of an application know by a number from 0 to 15.</summary>
+    public static int Of(int application, int number) => (application * Count) + number;
+
+    /// <summary>Returns the id of a database's application: 0 for those of ordinary users, and <see cref="None"/> for that value.</summary>
+    public static int ApplicationOf(int database) => database == None ? None : database / Count;
+
+    /// <summary>Returns the id of a stored key's application: 0 for ordinary keys, and <see cref="None"/> for gache's own.</summary>
+    public static int ApplicationOf(ReadOnlySpan<byte> key) => ApplicationOf(Of(key));
+
+    /// <summary>Returns the number from 0 to 15 by which its clients know a database.</summary>
+    public static int NumberOf(int database) => database % Count;
+
     /// <summary>Returns the prefix of a database's keys. That of database 0 is empty.</summary>
-    public static ReadOnlySpan<byte> PrefixOf(int database) => Prefixes[database];
+    public static ReadOnlySpan<byte> PrefixOf(int database) => database < Count ? Prefixes[database] : WideKeyOf(database, []);
 
     /// <summary>Returns true if a prefix is that of a whole database.</summary>
-    public static bool IsPrefix(ReadOnlySpan<byte> prefix)
-    {
-        foreach (byte[] one in Prefixes)
-            if (prefix.SequenceEqual(one)) return true;
-
-        return false;
-    }
+    public static bool IsPrefix(ReadOnlySpan<byte> prefix) =>
+        Of(prefix) is var database and not None && prefix.Length == PrefixBytesOf(database);
 
     /// <summary>Returns the length of the longest name in a database, in bytes.</summary>
     /// <param name="database">The database.</param>
     /// <param name="takesLongKeys">True for Redis clients from feature level 5 on.</param>
     public static int MaxNameBytes(int database, bool takesLongKeys = false) =>
-        takesLongKeys ? StoreLimits.MaxLongNameBytes : StoreLimits.MaxKeyBytes - Prefixes[database].Length;
+        takesLongKeys ? StoreLimits.MaxLongNameBytes : StoreLimits.MaxKeyBytes - PrefixBytesOf(database);
 
     /// <summary>Returns the key that the store has for a name.</summary>
     public static ReadOnlyMemory<byte> KeyOf(int database, ReadOnlyMemory<byte> name) =>
-        database != 0 ? (byte[])[.. Prefixes[database], .. name.Span] : name.IsEmpty ? EmptyName : name;
+        database == 0 ? (name.IsEmpty ? EmptyName : name)
+        : database < Count ? (byte[])[.. Prefixes[database], .. name.Span]
+        : WideKeyOf(database, name.Span);
 
     /// <summary>Returns the slot of a name's key.</summary>
     public static int SlotOf(int database, ReadOnlyMemory<byte> name) => Slot.Of(KeyOf(database, name).Span);
@@ -51,12 +72,36 @@ public static class Databases
     {
         [>= (byte)'1' and <= (byte)'9' and var digit, (byte)'/', ..] => digit - '0',
         [(byte)'1', >= (byte)'0' and <= (byte)'5' and var digit, (byte)'/', ..] => 10 + digit - '0',
+        [>= TopBit and var high, >= TopBit and var middle, >= TopBit and var low, ..] =>
+            (((high - TopBit) << 14) | ((middle - TopBit) << 7) | (low - TopBit)) is var wide and >= Count ? wide : None,
         _ => None,
     };
 
     /// <summary>Returns the name of a stored key. It is the end of that key.</summary>
     public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> key) =>
-        key.SequenceEqual(EmptyName) ? [] : key[Prefixes[Math.Max(0, Of(key))].Length..];
+        key.SequenceEqual(EmptyName) ? [] : key[PrefixBytesOf(Math.Max(0, Of(key)))..];
+
+    /// <summary>Writes a database as one byte. That of an application is 255 and four more bytes, which released versions refuse.</summary>
+    public static void Write(ByteWriter writer, int database)
+    {
+        ArgumentNullException.ThrowIfNull(writer);
+        writer.WriteByte(database < Count ? (byte)database : WideMark);
+        if (database >= Count) writer.WriteUInt32((uint)database);
+    }
+
+    /// <summary>Reads what <see cref="Write"/> wrote. Returns <see cref="None"/> for anything else.</summary>
+    public static int Read(ref ByteReader reader)
+    {
+        byte first = reader.ReadByte();
+        if (first != WideMark) return first < Count ? first : None;
+        uint wide = reader.ReadUInt32();
+        return wide >= Count && wide / Count <= MaxApplication ? (int)wide : None;
+    }
+
+    private static int PrefixBytesOf(int database) => database < Count ? Prefixes[database].Length : ReservedKeys.Prefix.Length + 3;
+
+    private static byte[] WideKeyOf(int database, ReadOnlySpan<byte> name) =>
+        [.. ReservedKeys.Prefix, (byte)(TopBit | (database >> 14)), (byte)(TopBit | (database >> 7)), (byte)(TopBit | database), .. name];
 
     private static byte[] Digits(int number) => number < 10 ? [(byte)('0' + number)] : [(byte)'1', (byte)('0' + number - 10)];
 }

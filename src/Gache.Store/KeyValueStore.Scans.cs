@@ -135,7 +135,7 @@ public sealed partial class KeyValueStore
 
     /// <summary>Returns the number of keys that a database has in a slot.</summary>
     /// <param name="slot">0 to 16,383.</param>
-    /// <param name="database">0 to 15.</param>
+    /// <param name="database">Any database.</param>
     public long KeyCountOf(int slot, int database) =>
         database == 0 ? table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.All, slot) : table.Reserved.KeysOf(database, slot);
 
@@ -147,14 +147,15 @@ public sealed partial class KeyValueStore
     public long UserKeyCountOf(int slot) => table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.Internal, slot);
 
     /// <summary>Returns the sizes of the databases that have keys, in the order of their numbers.</summary>
-    public IReadOnlyList<DatabaseSize> DatabaseSizes()
+    /// <param name="application">The application whose databases are wanted; 0 for those of ordinary users.</param>
+    public IReadOnlyList<DatabaseSize> DatabaseSizes(int application = 0)
     {
         ReservedCounts reserved = table.Reserved;
         var sizes = new List<DatabaseSize>(1);
-        if (KeyCount - reserved.KeysOf(ReservedCounts.All) is var keys and > 0)
+        if (application == 0 && KeyCount - reserved.KeysOf(ReservedCounts.All) is var keys and > 0)
             sizes.Add(new DatabaseSize(0, keys, ExpiringKeyCount - reserved.ExpiringOf(ReservedCounts.All)));
 
-        for (int database = 1; database < Databases.Count; database++)
+        for (int database = Math.Max(1, Databases.Of(application, 0)); Databases.ApplicationOf(database) == application; database++)
         {
             if (reserved.KeysOf(database) == 0) continue;
             sizes.Add(new DatabaseSize(database, reserved.KeysOf(database), reserved.ExpiringOf(database)));

@@ -52,7 +52,7 @@ public static class CallableCommands
 
     private static void Select(CommandContext context, in RespArgs args)
     {
-        if (CommandErrors.OfDatabase(args.Span(1), out int database) is { } error)
+        if (CommandErrors.OfDatabase(args.Span(1), context.Keys.Database, out int database) is { } error)
         {
             context.Fail(error);
             return;

@@ -77,7 +77,7 @@ internal static class CopyCommands
     private static RespError? ChooseDatabase(
         CommandContext context, ReadOnlySpan<byte> number, ReadOnlySpan<byte> name, out DatabaseKeys keys)
     {
-        string? error = CommandErrors.OfDatabase(number, out int database);
+        string? error = CommandErrors.OfDatabase(number, context.Keys.Database, out int database);
         keys = context.Keys.In(database);
         return error ?? CommandErrors.OfKey(database, name.Length, context.Stored.HasRaisedLimits);
     }

@@ -154,11 +154,11 @@ internal static class ManyWire
         return keys;
     }
 
-    /// <summary>Encodes the query of a count: the database (1 byte) and the slots.</summary>
+    /// <summary>Encodes the query of a count: the database (<see cref="Databases.Write"/>) and the slots.</summary>
     public static ReadOnlyMemory<byte> Encode(CountQuery query)
     {
         var writer = new ByteWriter();
-        writer.WriteByte((byte)query.Database);
+        Databases.Write(writer, query.Database);
         query.Slots.WriteTo(writer);
         return writer.WrittenMemory;
     }
@@ -167,8 +167,8 @@ internal static class ManyWire
     public static CountQuery? ReadCountQuery(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        int database = reader.ReadByte();
-        bool isGood = SlotSet.TryReadFrom(ref reader, out SlotSet slots) && reader.Remaining == 0 && database < Databases.Count;
+        int database = Databases.Read(ref reader);
+        bool isGood = SlotSet.TryReadFrom(ref reader, out SlotSet slots) && reader.Remaining == 0 && database != Databases.None;
         return isGood ? new CountQuery(database, slots) : null;
     }
 

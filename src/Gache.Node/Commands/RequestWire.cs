@@ -42,7 +42,7 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// then whether it is long (1), a list of scripts, and the number of calls (2). A list is the number of its blobs (4), and these. A call
 /// is its flags (1), the largest value (4), perhaps its connection's mark (4, 4), the largest reply (4), perhaps an arrival (8),
 /// perhaps two lists of the caller's prefixes, the number of watched keys (2) with a blob and a version (8, 8) for each,
-/// and the number of commands (2). A command is its database (1), the number
+/// and the number of commands (2). A command is its database (1 or 5), the number
 /// of its arguments (4), and a blob for each. A script is named by its hash. In <see cref="CallKind.LongCommands"/> a call's
 /// number 65,535 is followed by the real one (4). The hash of a function's library follows the arguments, as a blob.
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal with its
@@ -148,7 +148,7 @@ internal static class RequestWire
             {
                 Invocation command = call.Commands[at];
                 RespArgs args = command.Args;
-                writer.WriteByte((byte)command.Database);
+                Databases.Write(writer, command.Database);
                 writer.WriteUInt32((uint)args.Count);
                 bool isFunction = command.Row.Script == ScriptArgument.Function;
                 byte[]? hash = command.Script?.Hash;
@@ -384,7 +384,7 @@ internal static class RequestWire
 
     private static Invocation? ReadCommand(ref ByteReader reader, ReadOnlyMemory<byte> bytes)
     {
-        int database = reader.ReadByte();
+        int database = Databases.Read(ref reader);
         var places = new ArgPlace[Bounded(reader.ReadUInt32(), reader)];
         for (int i = 0; i < places.Length; i++)
         {
@@ -393,7 +393,7 @@ internal static class RequestWire
         }
 
         var args = new RespArgs(bytes, places, 0, places.Length);
-        if (!reader.IsValid || places.Length == 0 || database >= Databases.Count) return null;
+        if (!reader.IsValid || places.Length == 0 || database == Databases.None) return null;
         if (CommandTable.Find(args.Span(0)) is not { } row || !row.Takes(args.Count)) return null;
         foreach (int i in row.Script == ScriptArgument.None ? row.Keys.In(args) : default) // a script checks the keys that it uses
             if (CommandErrors.OfKey(database, places[i].Length, takesLongKeys: true) is not null) return null;

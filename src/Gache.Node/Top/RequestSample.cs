@@ -51,6 +51,7 @@ internal sealed class RequestSample(long began)
     /// <summary>Counts a use of a key. Long keys count by their beginning, which bounds the memory.</summary>
     public void CountKey(int database, ReadOnlyMemory<byte> name, bool isWrite)
     {
+        if (Databases.ApplicationOf(database) != 0) return; // other users read the report
         if (name.Length > Databases.MaxNameBytes(database) || ReservedKeys.IsReserved(name.Span)) return;
         ReadOnlySpan<byte> key = Databases.KeyOf(database, name).Span;
         Keys.Add(key[..Math.Min(key.Length, StoreLimits.MaxKeyBytes)], new TopFigures(Requests: 1, Writes: isWrite ? 1 : 0));

@@ -23,7 +23,7 @@ internal sealed class SizeCensus
             for (int i = 0; i < slice.Count; i++)
             {
                 (ReadOnlyMemory<byte> key, long bytes, CollectionSize size) = slice[i];
-                if (Databases.Of(key.Span) is var database and not Databases.None) Add(database, key.Span, bytes, size);
+                if (Databases.Of(key.Span) is var database and >= 0 and < Databases.Count) Add(database, key.Span, bytes, size);
             }
 
             slots = slice.FinishedSlots;

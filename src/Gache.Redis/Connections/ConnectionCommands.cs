@@ -83,7 +83,7 @@ internal static class ConnectionCommands
 
     private static void Select(RedisSession session, in RespArgs args, RespWriter reply)
     {
-        if (CommandErrors.OfDatabase(args.Span(1), out int database) is { } error)
+        if (CommandErrors.OfDatabase(args.Span(1), session.Database, out int database) is { } error)
         {
             reply.Error(error);
             return;

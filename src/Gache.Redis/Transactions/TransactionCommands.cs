@@ -271,7 +271,7 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
         if (Count(args.Length + CommandBytes + ((long)args.Count * ArgumentBytes)) is { } tooLarge) return tooLarge;
         if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes)) return NoMemory;
         calls.Add(invocation with { Args = args.Keep() });
-        if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
+        if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), Database, out int chosen) is null) Database = chosen;
         Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
         reply.Status("QUEUED"u8);
         return null;

@@ -69,8 +69,10 @@ internal sealed class ColdWatch
     };
 
     /// <summary>Quotes a key as redis-cli does, so that an operator can paste it, and it cannot forge a line of the log.</summary>
+    /// <remarks>The name of an application's key stays hidden, because other users read the alarm (P13).</remarks>
     private static string NameOf(byte[] key)
     {
+        if (Databases.ApplicationOf(key) is > 0 and var id) return FormattableString.Invariant($"of the application with the id {id}");
         IEnumerable<string> characters = Databases.NameOf(key).ToArray().Take(MaxNameBytes)
             .Select(static one => (char)one is >= ' ' and <= '~' and not ('"' or '\\') ? $"{(char)one}" : $"\\x{one:x2}");
         return FormattableString.Invariant($"\"{string.Concat(characters)}\" in database {Databases.Of(key)}");

@@ -78,7 +78,7 @@ public static class LargestPrefixes
     private static string PrefixOf(ReadOnlySpan<byte> key)
     {
         int database = Databases.Of(key);
-        if (database == Databases.None) return "";
+        if (Databases.ApplicationOf(database) != 0) return ""; // no list can name it
         ReadOnlySpan<byte> name = Databases.NameOf(key);
         int length = 0, most = Math.Min(MaxPrefixBytes, KeyPrefixes.LengthIn(name) is > 0 and var first ? first : name.Length);
         while (length < most && (char)name[length] is > ' ' and <= '~' and not (',' or '*' or '?')) length++;

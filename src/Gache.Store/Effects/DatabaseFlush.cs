@@ -4,7 +4,7 @@ using Gache.Store.Slots;
 namespace Gache.Store.Effects;
 
 /// <summary>The removal of all keys that some databases have in some slots.</summary>
-/// <remarks>Format: the first and the last database (1 byte each), then the slots.</remarks>
+/// <remarks>Format: the first and the last database (<see cref="Databases.Write"/>), then the slots.</remarks>
 /// <param name="First">The first database.</param>
 /// <param name="Last">The last database.</param>
 /// <param name="Slots">The slots; at least one.</param>
@@ -14,17 +14,18 @@ public sealed record DatabaseFlush(int First, int Last, SlotSet Slots)
     public static DatabaseFlush? Parse(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        (int first, int last) = (reader.ReadByte(), reader.ReadByte());
+        (int first, int last) = (Databases.Read(ref reader), Databases.Read(ref reader));
+        bool isRange = first != Databases.None && first <= last && Databases.ApplicationOf(first) == Databases.ApplicationOf(last);
         bool isValid = SlotSet.TryReadFrom(ref reader, out SlotSet slots) && reader is { IsValid: true, Remaining: 0 };
-        return isValid && first <= last && last < Databases.Count && slots.Count > 0 ? new DatabaseFlush(first, last, slots) : null;
+        return isValid && isRange && slots.Count > 0 ? new DatabaseFlush(first, last, slots) : null;
     }
 
     /// <summary>Encodes the flush.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
         var writer = new ByteWriter(16);
-        writer.WriteByte((byte)First);
-        writer.WriteByte((byte)Last);
+        Databases.Write(writer, First);
+        Databases.Write(writer, Last);
         Slots.WriteTo(writer);
         return writer.WrittenMemory;
     }

@@ -111,7 +111,7 @@ public sealed class CacheKeys
     public bool Contains(ReadOnlySpan<byte> key)
     {
         foreach (byte[] prefix in Prefixes)
-            if (prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.StartsWith(prefix)) return Databases.Of(key) != Databases.None;
+            if (prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.StartsWith(prefix)) return Databases.ApplicationOf(key) == 0;
 
         return false;
     }

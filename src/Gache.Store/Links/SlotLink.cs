@@ -95,8 +95,10 @@ public sealed record LinkExample(string Command, string FirstPrefix, string Othe
     internal bool IsTooLong => Command.Length + FirstPrefix.Length + OtherPrefix.Length > MaxLength;
 
     /// <summary>Returns the part of a key that its siblings probably share: up to its first colon or slash, or its first digit.</summary>
+    /// <remarks>It is empty for the key of an application, because other users read it.</remarks>
     public static string PrefixOf(ReadOnlySpan<byte> key)
     {
+        if (Databases.ApplicationOf(key) > 0) return "";
         ReadOnlySpan<byte> name = Databases.NameOf(key);
         name = name[..Math.Min(name.Length, MaxPrefixBytes)];
         int end = name.IsEmpty ? 0 : name[1..].IndexOfAny(PrefixEnds) + 1;

@@ -3,7 +3,7 @@ using Gache.Store.Slots;
 namespace Gache.Store.Scans;
 
 /// <summary>A request for the number of keys that a database has in some slots.</summary>
-/// <param name="Database">0 to 15.</param>
+/// <param name="Database">Any of the <see cref="Databases"/>.</param>
 /// <param name="Slots">The slots. A shard counts those of them that it serves.</param>
 public sealed record CountQuery(int Database, SlotSet Slots);
 
@@ -13,7 +13,7 @@ public sealed record CountQuery(int Database, SlotSet Slots);
 public sealed record CountedKeys(long Keys, SlotSet Slots);
 
 /// <summary>The size of a database in one store. It includes the keys of slots that are being imported or cleaned.</summary>
-/// <param name="Database">0 to 15.</param>
+/// <param name="Database">Any of the <see cref="Databases"/>.</param>
 /// <param name="Keys">The number of keys.</param>
 /// <param name="ExpiringKeys">The number of those that expire.</param>
 public readonly record struct DatabaseSize(int Database, long Keys, long ExpiringKeys);

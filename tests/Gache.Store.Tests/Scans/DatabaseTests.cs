@@ -24,6 +24,49 @@ public sealed class DatabaseTests : IDisposable
     public void Dispose() => store.Dispose();
 
     [Fact]
+    public void Each_database_of_an_application_has_a_prefix_and_a_form_of_its_own()
+    {
+        foreach (int database in (int[])[0, 15, 16, 127, 128, 255, 16_384, Databases.Of(Databases.MaxApplication, 15)])
+        {
+            ReadOnlySpan<byte> key = Databases.KeyOf(database, Bytes("{t}k")).Span;
+            Assert.Equal((database, database / 16), (Databases.Of(key), Databases.ApplicationOf(key)));
+            Assert.Equal(Bytes("{t}k"), Databases.NameOf(key).ToArray());
+            Assert.Equal(Slot.Of("t"u8), Slot.Of(key));
+            Assert.True(Databases.IsPrefix(Databases.PrefixOf(database)) && !Databases.IsPrefix(key));
+            var writer = new ByteWriter();
+            Databases.Write(writer, database);
+            var reader = new ByteReader(writer.Written);
+            Assert.Equal((database < 16 ? 1 : 5, database), (writer.Length, Databases.Read(ref reader)));
+        }
+
+        Assert.Equal(Databases.None, Databases.Of([.. ReservedKeys.Prefix, 0x80, 0x80, 0x81, (byte)'k']));
+        foreach (byte[] wrong in (byte[][])[[16], [255, 15, 0, 0, 0], [255, 0, 0, 32, 0], [255, 16]])
+        {
+            var reader = new ByteReader(wrong);
+            Assert.Equal(Databases.None, Databases.Read(ref reader));
+        }
+    }
+
+    [Fact]
+    public void The_keys_of_an_application_are_in_no_count_scan_or_eviction_policy_of_others()
+    {
+        Apply(FeatureLevels.Encode(FeatureLevels.Tenth));
+        foreach (int database in (int[])[0, 1, 16, 17, 32])
+            store.Write(CommandKind.Set, Databases.KeyOf(database, Bytes("k")).ToArray(), "v"u8, new() { TtlMilliseconds = 1_000_000 });
+
+        Restart();
+        Assert.Equal([new(0, 1, 1), new(1, 1, 1)], store.DatabaseSizes());
+        Assert.Equal([new(16, 1, 1), new(17, 1, 1)], store.DatabaseSizes(application: 1));
+        Assert.Equal(["k"], Scan([]));
+        Assert.Equal(5, store.UserKeyCount);
+        var policy = Gache.Store.Eviction.CacheKeys.ParseTyped("volatile-lru", out _)!;
+        Assert.True(policy.Contains(Databases.KeyOf(1, Bytes("k")).Span));
+        Assert.False(policy.Contains(Databases.KeyOf(17, Bytes("k")).Span));
+        Assert.Equal(1, Delete(Databases.PrefixOf(16).ToArray()));
+        Assert.Equal(4, store.KeyCount);
+    }
+
+    [Fact]
     public void Counts_scans_and_flushes_agree_with_a_model_also_after_a_snapshot()
     {
         var dice = new Random(1);
