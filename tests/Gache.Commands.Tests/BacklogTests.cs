@@ -64,6 +64,7 @@ public sealed class BacklogTests : IDisposable
     [Theory]
     [InlineData("SET session LARGE")]
     [InlineData("RPOP {q}:wait")]
+    [InlineData("EXPIRE {q}:meta 60")]
     [InlineData("RPOPLPUSH {q}:wait {q}:active | SET {q}:lock token PX 30000")]
     [InlineData("XGROUP CREATE {q}:events workers 0 | XREADGROUP GROUP workers one STREAMS {q}:events >")]
     [InlineData("LPOP {q}other | LPUSH {q}:wait e")]
@@ -156,7 +157,7 @@ public sealed class BacklogTests : IDisposable
         (keys.HasSpace, keys.HasReserve) = (false, hasReserve);
         byte[] write = Command.EncodeSet("current"u8, new byte[1_000]);
 
-        Assert.Equal(end, keys.WriteLimits.Decide(PlainCost.Of(write, keys.Store, keys.WriteLimits, 1, isLogApplied: false), null));
+        Assert.Equal(end, keys.WriteLimits.Decide(new PlainCost(keys.Store).Of(write, keys.WriteLimits, isLogApplied: false), null));
     }
 
     [Fact]
@@ -198,8 +199,7 @@ public sealed class BacklogTests : IDisposable
             keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * state.Percent, LimitBytes);
             CommandEnd plain = keys.Decide(Command.EncodeSet(System.Text.Encoding.ASCII.GetBytes(key), new byte[length]));
             CommandEnd rehearsed = keys.Run(RandomLines.ArgsOf(["SET", key, new string('n', length)])).End;
-            if (key == "session" || Math.Max(old, length) < 20_000 || old == 10) // this store lets no value leave memory
-                Assert.Equal((state, key, old, length, rehearsed), (state, key, old, length, plain));
+            Assert.Equal((state, key, old, length, rehearsed), (state, key, old, length, plain));
         }
     }
 

@@ -111,7 +111,7 @@ internal sealed class TestKeys : IDisposable
     }
 
     /// <summary>Returns the decision about a plain write.</summary>
-    public CommandEnd Decide(byte[] command) => WriteLimits.Decide(PlainCost.Of(command, Store, WriteLimits, batchWrites: 1), null);
+    public CommandEnd Decide(byte[] command) => WriteLimits.Decide(new PlainCost(Store).Of(command, WriteLimits), null);
 
     /// <summary>Applies a log entry.</summary>
     public ApplyResult Apply(byte[] entry) => Store.Apply(Store.AppliedIndex + 1, entry);

@@ -18,6 +18,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly ReplicaOptions options = state.Options;
+    private readonly PlainCost costs = new(state.Store);
     private readonly Queue<WriteOperation> inherited = new(); // proposed while this node led; in order of term and index
 
     /// <summary>True if writes of an earlier leadership wait for their outcome.</summary>
@@ -171,7 +172,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     private (CommandEnd End, long IndexedBytes) Admit(
         WriteOperation write, in WriteLimits limits, long indexedInBatchBytes, bool isLogApplied)
     {
-        WriteCost cost = PlainCost.Of(write.Command, store, limits, options.MaxBatchEntries, isLogApplied);
+        WriteCost cost = costs.Of(write.Command, limits, isLogApplied);
         return (limits.Decide(cost, indexedInBatchBytes), Math.Max(0, cost.IndexedBytes ?? 0));
     }
 
@@ -182,6 +183,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         if (isOtherTerm && !Planted.Is(PlantedFault.WriteProposedInLaterTerm)) return Refusals.OtherTerm;
         if (state.Closed.Contains(write.Ticket.Id, write.Ticket.Term)) return Refusals.Closed;
         if (write.Waiting is { IsLost: true } or WaitingWrite { Permit.Ended.IsCancellationRequested: true }) return Refusals.ClientGone;
+        if (admission is CommandEnd.NoBacklogMemory or CommandEnd.NoIndexSpace && !space.IsFull) return Refusal.OfLimit(admission);
         if (admission != CommandEnd.Done) return space.DescribeShortage() ?? Refusal.OfLimit(admission);
         if (write.IsKeyed && levels.Proposed < FeatureLevels.Fourth) write.DropNumber();
         if (write.IsKeyed && !space.AdmitsAnswer(write.Command, writes.Proposed.Keyed)) return Refusals.IdempotencyFull;

@@ -1,13 +1,14 @@
 using System.Runtime.CompilerServices;
 using Gache.Store.Backlogs;
 using Gache.Store.Blocks;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Overflow;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Admission;
 
-/// <summary>Computes the cost of a rehearsed command from the records that it changes.</summary>
+/// <summary>Computes the cost of a plain write or a rehearsed command from the sizes of the keys that it changes.</summary>
 internal sealed class CostTally(KeyValueStore store)
 {
     /// <summary>So many items of a dropped collection tell which share of it was in large values.</summary>
@@ -39,27 +40,53 @@ internal sealed class CostTally(KeyValueStore store)
     /// <summary>Notes that the command removes a key, even if it creates that key again.</summary>
     public void NoteRemoved(ReadOnlySpan<byte> key) => cost.IsOfWorker |= IsOn && IsListed(key);
 
-    /// <summary>Notes the record that a key has before the command changes it. Give the result to <see cref="NoteNew"/>.</summary>
-    public OldKey NoteOld(int slot, BlockRecord record) =>
-        IsOn ? new(IsListed(record.Key) ? CountListed(slot, record, sign: -1).Count : 0, IndexedBytesOf(record)) : default;
+    /// <summary>Returns true if a limit of listed or indexed keys counts a key that has a value of this type.</summary>
+    public bool Counts(ReadOnlySpan<byte> key, ValueKind kind) => IsListed(key) || IsIndexed(key, kind);
 
-    /// <summary>Notes the record of a changed key after the command; null if there is none. An expiry changes no value.</summary>
-    public void NoteNew(int slot, ReadOnlySpan<byte> key, BlockRecord? record, OldKey old, bool hasNewValue)
+    /// <summary>Returns the size that a key would have with a string or a head of this length, without items.</summary>
+    public KeySize SizeOf(ReadOnlySpan<byte> key, ValueKind kind, int valueBytes, bool expires) => new(
+        kind, expires, Items: 1, KeyMemory.OfKey(key.Length, valueBytes, expires),
+        OverflowBytes: kind != ValueKind.Json && store.Cold.MayHold(key) ? ColdValues.BytesThatMayLeave(valueBytes) : 0,
+        IndexedBytes: IsIndexed(key, kind) ? key.Length + valueBytes : 0);
+
+    /// <summary>Returns the size of a stored key. An old value knows whether it may leave memory, and a new one not yet.</summary>
+    public KeySize SizeOf(int slot, BlockRecord record, bool isOld)
     {
-        long indexedBytes = record is { } indexed ? IndexedBytesOf(indexed) : 0;
-        if (hasNewValue && old.IndexedBytes + indexedBytes > 0)
-            cost.IndexedBytes = (cost.IndexedBytes ?? 0) + indexedBytes - old.IndexedBytes;
+        CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
+        CollectionSize items = head?.Size ?? new StoredBytes(record).Size(out _);
+        KeySize size = SizeOf(record.Key, items.Kind, record.ValueLength, record.Expires);
+        return size with
+        {
+            Items = items.Kind is ValueKind.String or ValueKind.Json ? 1 : items.Count,
+            Bytes = KeyMemory.Of(store.Table, slot, record),
+            OverflowBytes = record.IsHead || (isOld && !new ValueRef(record, store.Ledger).MayLeaveMemory) ? 0 : size.OverflowBytes,
+            IndexedBytes = size.IndexedBytes == 0 ? 0 : size.IndexedBytes + (head?.ItemBytes ?? 0),
+        };
+    }
+
+    /// <summary>Returns the size of a stored key; the default if no limit of listed or indexed keys counts it.</summary>
+    public KeySize CountedSizeOf(int slot, BlockRecord record, bool isOld) =>
+        IsOn && (IsListed(record.Key) || (Limits.Indexed is not null && IsIndexed(record.Key, KeyValueStore.KindOf(record))))
+            ? SizeOf(slot, record, isOld)
+            : default;
+
+    /// <summary>Notes the sizes of a key before and after the command. If only its expiry changes, no size counts.</summary>
+    public void NoteKey(ReadOnlySpan<byte> key, in KeySize old, in KeySize now, bool hasNewValue)
+    {
+        if (hasNewValue && old.IndexedBytes + now.IndexedBytes > 0)
+            cost.IndexedBytes = (cost.IndexedBytes ?? 0) + now.IndexedBytes - old.IndexedBytes;
 
         if (!IsListed(key)) return;
         listed.Keys++;
-        cost.ListedBytes ??= 0;
-        cost.Expires |= record is { Expires: true };
-        (ValueKind kind, long count) = record is { } now ? CountListed(slot, now, sign: 1) : default;
-        cost.IsOfWorker |= count < old.Items && kind != ValueKind.Stream; // producers trim streams
-        listed.IsOnlyForWorkers |= QueueLibraries.IsOnlyForWorkers(key, kind);
-        if (count <= Math.Max(old.Items, ShortQueueItems)) return;
-        listed.GrowsQueue |= kind is ValueKind.List or ValueKind.SortedSet;
-        listed.GrowsStream |= kind is ValueKind.Stream;
+        cost.ListedBytes = (cost.ListedBytes ?? 0) + (hasNewValue ? now.Bytes - old.Bytes : 0);
+        cost.OverflowBytes += hasNewValue ? now.OverflowBytes - old.OverflowBytes : 0;
+        cost.Expires |= now.Expires;
+        cost.IsOfWorker |= now.Items < old.Items && now.Kind != ValueKind.Stream; // producers trim streams
+        listed.Items += now.QueuedItems - old.QueuedItems;
+        listed.IsOnlyForWorkers |= QueueLibraries.IsOnlyForWorkers(key, now.Kind);
+        if (now.Items <= Math.Max(old.Items, ShortQueueItems)) return;
+        listed.GrowsQueue |= now.Kind is ValueKind.List or ValueKind.SortedSet;
+        listed.GrowsStream |= now.Kind is ValueKind.Stream;
     }
 
     /// <summary>Notes that an item of a key has changed its length. A missing one has the length 0.</summary>
@@ -102,29 +129,29 @@ internal sealed class CostTally(KeyValueStore store)
         // A stream beside other keys is a log of events, and no queue.
         cost.LengthensQueue = listed.Items > 0 && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1));
         bool counts = bytes < 0 ? cost.IsOfWorker : !listed.IsOnlyForWorkers;
-        if (counts && mark is not null) markedBytes = (int)Math.Clamp(bytes, -int.MaxValue, int.MaxValue);
         cost.IsOfWorker |= listed.IsOnlyForWorkers || (bytes > 0 && mark?.PaysFor(bytes) is true);
-        cost.IsAllowed = mark?.Allows(bytes) is true;
-        return cost;
+        if (mark is null) return cost;
+
+        // A worker that adds follow-up jobs must keep its allowance for the day on which it needs it.
+        if (counts) markedBytes = (int)Math.Clamp(bytes, -int.MaxValue, int.MaxValue);
+        if (markedBytes > mark.TakenBytes && Limits.Decide(cost, null) == CommandEnd.Done) markedBytes = mark.TakenBytes;
+        return cost with { IsAllowed = mark.Allows(bytes) };
     }
 
     private bool IsListed(ReadOnlySpan<byte> key) => Limits.Backlog?.Keys.Contains(key) is true;
 
-    /// <summary>Returns the type of a key and the number of its items; 1 if it is no collection.</summary>
-    private (ValueKind Kind, long Count) CountListed(int slot, BlockRecord record, int sign)
-    {
-        CollectionSize size = record.IsHead ? CollectionHead.Parse(record.Value).Size : new StoredBytes(record).Size(out _);
-        cost.ListedBytes = (cost.ListedBytes ?? 0) + (sign * KeyMemory.Of(store.Table, slot, record));
-        if (!record.IsHead && store.Cold.MayHold(record.Key)) cost.OverflowBytes += sign * ColdValues.BytesThatMayLeave(record.ValueLength);
-        if (size.Kind is ValueKind.List or ValueKind.SortedSet or ValueKind.Stream) listed.Items += sign * size.Count;
-        return (size.Kind, size.Kind is ValueKind.String or ValueKind.Json ? 1 : size.Count);
-    }
+    private bool IsIndexed(ReadOnlySpan<byte> key, ValueKind kind) => Limits.Indexed is not null && store.Indexes!.Cover(key, kind);
+}
 
-    /// <summary>Returns the memory of a key with its items, but without its expiry; 0 if no index takes it.</summary>
-    private long IndexedBytesOf(BlockRecord record) =>
-        Limits.Indexed is null || !store.Indexes!.Cover(record.Key, KeyValueStore.KindOf(record)) ? 0
-        : record.Key.Length + record.ValueLength + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
-
-    /// <summary>A key before the command: the number of its items if it is listed, and its memory if an index takes it.</summary>
-    public readonly record struct OldKey(long Items, long IndexedBytes);
+/// <summary>The amounts of one key that the limits count. A missing key has the default.</summary>
+/// <param name="Kind">Its type.</param>
+/// <param name="Expires">True if it has an expiry.</param>
+/// <param name="Items">The number of its items; 1 if it is no collection.</param>
+/// <param name="Bytes">Its memory, with its items.</param>
+/// <param name="OverflowBytes">The length of its string, if that may leave memory.</param>
+/// <param name="IndexedBytes">The length of its name, value and items; 0 if no index takes it.</param>
+internal readonly record struct KeySize(ValueKind Kind, bool Expires, long Items, long Bytes, int OverflowBytes, long IndexedBytes)
+{
+    /// <summary>The number of its items if it can be a queue; else 0.</summary>
+    public long QueuedItems => Kind is ValueKind.List or ValueKind.SortedSet or ValueKind.Stream ? Items : 0;
 }

@@ -1,48 +1,45 @@
+using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
-using Gache.Store.Overflow;
+using Gache.Store.Slots;
 using Gache.Store.Transactions;
 
 namespace Gache.Store.Admission;
 
-/// <summary>Computes the cost of a plain write or an HTTP transaction from the applied state.</summary>
-/// <remarks>Finding the old value takes time. So a write that no limit can refuse gets no exact cost.</remarks>
-public static class PlainCost
+/// <summary>Tells a <see cref="CostTally"/> the keys that a plain write or an HTTP transaction would change.</summary>
+/// <param name="store">The applied state. Writes that are under way do not count.</param>
+public sealed class PlainCost(KeyValueStore store)
 {
+    private readonly CostTally tally = new(store);
+    private long growth;
+
     /// <summary>Returns the cost of an encoded command that <see cref="Command.NeedsSpace"/>.</summary>
     /// <param name="command">The command.</param>
-    /// <param name="store">The applied state. Writes that are under way do not count.</param>
-    /// <param name="limits">The limits of its batch.</param>
-    /// <param name="batchWrites">The most writes in a batch.</param>
+    /// <param name="limits">The limits of its batch. Finding an old value takes time, so a key that they ignore costs nothing.</param>
     /// <param name="isLogApplied">False if entries before its batch may still change the old value.</param>
-    public static WriteCost Of(
-        ReadOnlySpan<byte> command, KeyValueStore store, in WriteLimits limits, int batchWrites, bool isLogApplied = true)
+    public WriteCost Of(ReadOnlySpan<byte> command, in WriteLimits limits, bool isLogApplied = true)
     {
-        ArgumentNullException.ThrowIfNull(store);
         var kind = (CommandKind)command[0];
-        var cost = new WriteCost { Stores = true };
-        if (!limits.IsShort && limits.Backlog is null && kind != CommandKind.SetDocument) return cost;
+        if (!limits.IsShort && limits.Backlog is null && kind != CommandKind.SetDocument) return default;
 
         // The rest of a slot that is already handed over has no other place.
         if (!(kind.IsOfKey() || kind == CommandKind.Txn) || !Command.TryParse(command, out CommandView view))
-            return cost with { Bytes = Command.IsOfHandedSlot(command) ? 0 : command.Length };
+            return new WriteCost { Stores = true, Bytes = Command.IsOfHandedSlot(command) ? 0 : command.Length };
 
-        if (kind != CommandKind.Txn)
-        {
-            WriteOptionsView options = default;
-            if (!view.Options.IsEmpty && !WriteOptionsView.TryParse(view.Options, out options)) return cost;
-            bool keepsTtl = options.KeepsTtl || kind == CommandKind.SetDocument;
-            Add(ref cost, view.Key, new KeyWrite(kind, view.Value.Length, options.Ttl, keepsTtl, options.Counter), store, limits);
-            if (kind == CommandKind.SetDocument) cost.IndexedBytes = IndexedBytesOf(view, store, limits.Indexed, batchWrites);
-        }
-        else if (TxnView.TryParse(view.Value, out TxnView txn))
+        tally.Limits = kind == CommandKind.SetDocument ? limits : limits with { Indexed = null }; // no other write grows an index
+        WriteCost cost = default;
+        WriteOptionsView options = default;
+        if (kind == CommandKind.Txn && TxnView.TryParse(view.Value, out TxnView txn))
         {
             // Either branch may run, so the one that the limits refuse counts.
-            cost = Of(txn, txn.Then, store, limits);
-            if (limits.Decide(cost, null) == CommandEnd.Done && txn.Else.Length > 0) cost = Of(txn, txn.Else, store, limits);
+            cost = Of(txn, txn.Then);
+            if (limits.Decide(cost, null) == CommandEnd.Done && txn.Else.Length > 0) cost = Of(txn, txn.Else);
         }
-
-        if (!limits.IsShort) return cost;
+        else if (kind != CommandKind.Txn && (view.Options.IsEmpty || WriteOptionsView.TryParse(view.Options, out options)))
+        {
+            Note(view.Key, kind, view.Value.Length, options.Ttl, options.KeepsTtl || kind == CommandKind.SetDocument, options.Counter);
+            cost = End();
+        }
 
         // A write whose condition fails fills the log, and frees nothing.
         if (limits.IsDiskLow && (kind == CommandKind.Txn || !view.Options.IsEmpty)) cost.Bytes = Math.Max(0, cost.Bytes);
@@ -52,12 +49,10 @@ public static class PlainCost
         return mayGrow || Command.IsKeyed(command) ? cost with { Bytes = Math.Max(1, cost.Bytes) } : cost; // a keyed answer is kept
     }
 
-    private static WriteCost Of(in TxnView txn, TxnOperationAt[] branch, KeyValueStore store, in WriteLimits limits)
+    private WriteCost Of(in TxnView txn, TxnOperationAt[] branch)
     {
-        var cost = new WriteCost { Stores = true };
         foreach (TxnOperationAt one in branch)
         {
-            if (one.Kind == TxnOperationKind.Get) continue;
             CommandKind kind = one.Kind switch
             {
                 TxnOperationKind.Delete => CommandKind.Delete,
@@ -65,60 +60,49 @@ public static class PlainCost
                 TxnOperationKind.Touch => CommandKind.Touch,
                 _ => CommandKind.Set,
             };
-            Add(ref cost, txn.KeyOf(one), new KeyWrite(kind, one.ValueLength, one.Ttl, one.KeepsTtl, one.Counter), store, limits);
+            if (one.Kind != TxnOperationKind.Get) Note(txn.KeyOf(one), kind, one.ValueLength, one.Ttl, one.KeepsTtl, one.Counter);
         }
 
+        return End();
+    }
+
+    private void Note(ReadOnlySpan<byte> key, CommandKind kind, int valueBytes, ulong ttl, bool keepsTtl, CounterTerms? counter)
+    {
+        ValueKind type = kind == CommandKind.SetDocument ? ValueKind.Json : ValueKind.String;
+        if (!tally.Limits.IsShort && !tally.Counts(key, type)) return;
+        int slot = Slot.Of(key);
+        bool exists = store.TryGet(slot, key, out ValueRef value);
+        KeySize old = store.Table.Blocks.TryFind(slot, key, out BlockRecord record) ? tally.SizeOf(slot, record, isOld: true) : default;
+        KeySize now = kind switch
+        {
+            CommandKind.Delete => default,
+            CommandKind.Touch => old with { Bytes = old.Bytes + (exists && !old.Expires ? KeyMemory.OfDueKey(key.Length) : 0) },
+            _ => tally.SizeOf(key, type, StoredLength(kind, valueBytes, counter, value), ttl > 0 || (keepsTtl && value.Expires)),
+        };
+        tally.NoteKey(key, old, now, hasNewValue: kind != CommandKind.Touch);
+        if (kind == CommandKind.Touch) tally.Allow(ReserveShare.Whole); // the holder of a lock must be able to renew it
+        else if (kind == CommandKind.Delete && exists) tally.Allow(ReserveShare.Half);
+
+        // Many writes under way may count on the same old key. So one key never pays for the growth of another.
+        long bytes = now.Bytes - old.Bytes;
+        growth = growth > 0 || bytes > 0 ? Math.Max(0, growth) + Math.Max(0, bytes) : growth + bytes;
+    }
+
+    private WriteCost End()
+    {
+        WriteCost cost = tally.End(growth, stores: true, mark: null, out _);
+        tally.Begin();
+        growth = 0;
         return cost;
     }
 
-    private static void Add(ref WriteCost cost, ReadOnlySpan<byte> key, in KeyWrite write, KeyValueStore store, in WriteLimits limits)
-    {
-        bool isListed = limits.Backlog?.Keys.Contains(key) is true;
-        if (!isListed && !limits.IsShort) return;
-        bool exists = store.TryGet(key, out ValueRef old);
-        bool expires = write.Ttl > 0 || (write.KeepsTtl && old.Expires);
-        long bytes = write.Kind switch
-        {
-            CommandKind.Delete => -store.MemoryOf(key),
-            CommandKind.Touch => exists && !old.Expires ? KeyMemory.OfDueKey(key.Length) : 0,
-            _ => KeyMemory.OfKey(key.Length, StoredLength(write, old), expires) - store.MemoryOf(key),
-        };
-        long overflowBytes = write.Kind == CommandKind.Touch || !isListed ? 0
-            : ColdValues.BytesThatMayLeave(write.ValueBytes) - (old.MayLeaveMemory ? old.Value.Length : 0);
-        bool removes = exists && write.Kind == CommandKind.Delete;
-        if (write.Kind == CommandKind.Touch) cost.Reserve = ReserveShare.Whole; // the holder of a lock must be able to renew it
-        else if (removes && cost.Reserve == ReserveShare.None) cost.Reserve = ReserveShare.Half;
-
-        // Many writes under way may count on the same old key. So one key never pays for the growth of another.
-        long memoryBytes = bytes - Math.Min(0, overflowBytes);
-        cost.Bytes = cost.Bytes > 0 || memoryBytes > 0 ? Math.Max(0, cost.Bytes) + Math.Max(0, memoryBytes) : cost.Bytes + memoryBytes;
-        if (!isListed) return;
-        cost.ListedBytes = (cost.ListedBytes ?? 0) + (write.Kind == CommandKind.Touch ? 0 : bytes);
-        cost.OverflowBytes += overflowBytes;
-        cost.Expires |= expires;
-        cost.IsOfWorker |= removes;
-    }
-
     /// <summary>Returns the length of the bytes that the key's record holds after a write.</summary>
-    private static int StoredLength(in KeyWrite write, in ValueRef old)
+    private static int StoredLength(CommandKind kind, int valueBytes, CounterTerms? counter, in ValueRef old)
     {
-        if (write.Kind == CommandKind.SetDocument && !old.Document.IsEmpty)
-            return write.ValueBytes + old.Stored.Length - old.Document.Length;
-
-        if (write.Kind != CommandKind.Add) return write.ValueBytes;
+        if (kind == CommandKind.SetDocument && !old.Document.IsEmpty) return valueBytes + old.Stored.Length - old.Document.Length;
+        if (kind != CommandKind.Add) return valueBytes;
         return old.Value.Length <= DecimalText.MaxBytes && DecimalText.TryParse(old.Bytes, out long number)
-            ? DecimalText.Format(unchecked(number + (write.Counter?.Delta ?? 0)), stackalloc byte[DecimalText.MaxBytes]).Length
+            ? DecimalText.Format(unchecked(number + (counter?.Delta ?? 0)), stackalloc byte[DecimalText.MaxBytes]).Length
             : DecimalText.MaxBytes;
     }
-
-    private static long? IndexedBytesOf(in CommandView view, KeyValueStore store, IndexedWrites? indexed, int batchWrites)
-    {
-        if (indexed is not { } limits || !store.Indexes!.Cover(view.Key, ValueKind.Json)) return null;
-        int bytes = view.Key.Length + view.Value.Length;
-        bool isFarFromLimit = bytes <= Math.Min(limits.BatchBytes, limits.MaxGrowthBytes) / batchWrites;
-        if (isFarFromLimit || limits.BatchBytes == 0) return bytes;
-        return store.TryGet(view.Key, out ValueRef old) && !old.Document.IsEmpty ? view.Value.Length - old.Document.Length : bytes;
-    }
-
-    private readonly record struct KeyWrite(CommandKind Kind, int ValueBytes, ulong Ttl, bool KeepsTtl, CounterTerms? Counter);
 }

@@ -22,6 +22,9 @@ public sealed class WorkerMark(int takenBytes = 0, int allowanceBytes = WorkerMa
     /// <summary>True if the mark may raise the rank of a write.</summary>
     public bool HasBytes => TakenBytes > 0 || AllowanceBytes > 0;
 
+    /// <summary>Returns a copy, for commands that may never commit.</summary>
+    public WorkerMark Copy() => new(TakenBytes, AllowanceBytes);
+
     /// <summary>Notes the growth of listed keys by a command of the connection. It is negative if the command has taken jobs.</summary>
     public void Note(int growthBytes)
     {

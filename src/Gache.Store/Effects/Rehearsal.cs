@@ -323,7 +323,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!isKnown)
         {
             change = undo.Keep(slot, key.Span) is { } old
-                ? new ChangedKey(slot, SizeOf(old), null, Old: tally.NoteOld(slot, old))
+                ? new ChangedKey(slot, SizeOf(old), null, Old: tally.CountedSizeOf(slot, old, isOld: true))
                 : new ChangedKey(slot, 0, null);
         }
 
@@ -390,18 +390,14 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         {
             foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
             {
-                BlockRecord? record = table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord now) ? now : null;
-                tally.NoteNew(change.Slot, key.Span, record, change.Old, hasNewValue: change.ValueBytes is not null);
+                bool exists = table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord record);
+                KeySize now = exists ? tally.CountedSizeOf(change.Slot, record, isOld: false) : default;
+                tally.NoteKey(key.Span, change.Old, now, hasNewValue: change.ValueBytes is not null);
             }
         }
 
         WriteCost cost = tally.End(growth, stores, Mark, out int markedBytes);
-
-        // A worker that adds follow-up jobs must keep its allowance for the day on which it needs it.
-        bool keepsAllowance = markedBytes > Mark?.TakenBytes
-            && tally.Limits.Decide(cost with { IsAllowed = false }, null) == CommandEnd.Done;
-        MarkedBytes = keepsAllowance ? Mark!.TakenBytes : markedBytes;
-        cost.IsGroup = mayFillGroup && cost.Bytes > MaxEntryBytes;
+        (MarkedBytes, cost.IsGroup) = (markedBytes, mayFillGroup && cost.Bytes > MaxEntryBytes);
         Refuse(tally.Limits.Decide(cost, IsLong ? null : IndexedGrowthBytes));
         WaitsForIndexes = Verdict == CommandEnd.EntryFull;
         CheckEntrySize();
@@ -422,8 +418,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
     /// <param name="Source">The key that had its last value before the command; empty if the value is no such copy.</param>
     /// <param name="Kept">The rest of its document from before the command, if only splices have changed it.</param>
-    /// <param name="Old">Its items and indexed bytes before the command.</param>
+    /// <param name="Old">Its size before the command, if a limit of listed or indexed keys counts it.</param>
     private record struct ChangedKey(
         int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null,
-        ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null, CostTally.OldKey Old = default);
+        ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null, KeySize Old = default);
 }

@@ -49,6 +49,19 @@ public sealed class BacklogTests
     }
 
     [Fact]
+    public void A_write_at_the_memory_limit_of_the_backlog_gets_that_error_also_on_a_nearly_full_disk()
+    {
+        using Room room = Start(voters: 2, "queue:");
+        Assert.Equal(Refusal.BacklogMemoryFull, Fill(room));
+        room.Leader.FreeDiskBytes = static () => 600_000;
+        room.Tick(200);
+        Assert.True(room.Leader.Replica.Status.Has(AlarmCode.DiskFull));
+
+        byte[] job = Command.EncodeSet("queue:late"u8, new byte[6_000]);
+        Assert.Equal(Refusal.BacklogMemoryFull, room.Answered(room.Leader.Replica.WriteAsync(job).AsTask()).Refusal);
+    }
+
+    [Fact]
     public void A_full_store_takes_a_plain_write_that_does_not_grow_it()
     {
         using Room room = Start(voters: 1, "none");
