@@ -161,7 +161,7 @@ internal sealed class RedisSession : IDisposable
     };
 
     /// <summary>Counts what the connection has taken out of the keys of <c>--overflow</c>.</summary>
-    public WorkerMark Mark { get; } = new();
+    public WorkerMark Mark { get; set; } = new();
 
     /// <summary>The options of the client's own commands, unless they block. Those that only read may use a lease.</summary>
     public CallOptions ReadOptions => Options with { MayUseLease = MayUseAnyLease };

@@ -11,6 +11,7 @@ using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Transport;
 using Gache.Store;
+using Gache.Store.Admission;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
@@ -56,6 +57,9 @@ internal sealed class MemoryShard : IShard, IDisposable
     public long HeldBytes => Interlocked.Read(ref held);
 
     public bool IsFull { get; set; }
+
+    /// <summary>The limits of rehearsed commands.</summary>
+    public WriteLimits WriteLimits { get; set; } = WriteLimits.None;
 
     public bool IsFullFor(long writeBytes) => IsFull;
 
@@ -187,6 +191,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         {
             AppliedKeys view = request.IsReadOnly ? new AppliedKeys(keys) : new Rehearsal(keys, new LogOptions().MaxEntryBytes);
             view.IsLong = request.IsLong;
+            (view as Rehearsal)?.WriteLimits = WriteLimits;
             view.Begin(Now);
             request.Run(view, noSpace: null);
             if ((view as Rehearsal)?.End() is not [_, ..] effects || isLost) return;

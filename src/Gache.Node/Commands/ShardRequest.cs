@@ -12,6 +12,7 @@ using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Waiting;
 using Gache.Store;
+using Gache.Store.Admission;
 using Gache.Store.Effects;
 using Gache.Store.Overflow;
 using Gache.Store.Slots;
@@ -50,6 +51,7 @@ internal sealed class ShardRequest : StoreRequest
     private PendingSearch? search;
     private ScriptTrace? trace; // only while somebody monitors
     private Refusal? unreadable;
+    private WorkerMark? mark; // of the running call's connection, with the changes of its earlier calls
     private bool hasRenamed; // the last call, across slots
 
     /// <summary>Creates the request.</summary>
@@ -127,6 +129,7 @@ internal sealed class ShardRequest : StoreRequest
         if (DeferredCount > 0 && ends[^DeferredCount].Kind == ShardResultKind.MustYield)
             ends[^DeferredCount] = ShardResult.Yielding(waits!.LastTurn);
 
+        for (int i = 0; Refusal is null && i < ends.Length; i++) calls[i].Options.Mark?.Note(ends[i].MarkedBytes);
         if (Refusal is not { } refusal) return ends;
         if (IsFatal) return [.. ends.Select(static _ => ShardResult.Error(RedisErrors.EndedLeader))];
 
@@ -164,6 +167,8 @@ internal sealed class ShardRequest : StoreRequest
             if (count % KeyValueStore.MaxExpected == 0 && calls.Length - count > 1) ExpectCalls(keys, count);
             KeyReport? report =
                 calls[count].Options.ReportsKeys ? new(keys.Revision, context.ReadByScripts = new(), keys.Changed = new()) : null;
+            if (count == 0 || calls[count].Options.Mark != calls[count - 1].Options.Mark)
+                mark = keys is Rehearsal { WriteLimits.Backlog: not null } ? calls[count].Options.Mark?.Copy() : null;
             ends[count] = Execute(calls[count], keys, context, replies, noSpace);
             (long began, now) = (now, Parts.Clock());
             calls[count].RunMicroseconds = Math.Max(calls[count].RunMicroseconds, now - began);
@@ -238,7 +243,7 @@ internal sealed class ShardRequest : StoreRequest
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
-        (keys as Rehearsal)?.Mark = call.Options.Mark;
+        (keys as Rehearsal)?.Mark = mark;
         if (!call.IsOnOneSlot) CallLinks.Begin(call, keys, Parts);
         if (IsLong && !keys.IsLarge && IsOnStringsOfOneSlot(call)) keys.AllowWork(MaxWorkOnStrings);
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
@@ -287,7 +292,7 @@ internal sealed class ShardRequest : StoreRequest
 
         keys.CountReply(replies.Length - from);
         int markedBytes = end == CommandEnd.Done && keys is Rehearsal rehearsal ? rehearsal.MarkedBytes : 0;
-        call.Options.Mark?.Note(markedBytes);
+        mark?.Note(markedBytes);
         return new ShardResult(ShardResultKind.Replied, new(null, Number: from), replies.Written[from..])
         {
             HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged, Kinds = kinds, MarkedBytes = markedBytes,

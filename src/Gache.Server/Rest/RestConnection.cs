@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Gache.Node.Access;
 using Gache.Server.Resp;
+using Gache.Store.Admission;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -21,6 +22,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
     private readonly CancellationTokenSource closed = new();
 #pragma warning restore CA2213
     private readonly CancellationTokenRegistration leaving;
+    private readonly WorkerMark mark;
 
     /// <summary>Creates the connection. Its session waits while so many bytes of replies are unread.</summary>
     public RestConnection(HttpContext context, int bufferBytes)
@@ -36,6 +38,9 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
         Features.Set(context.Features.Get<ConnectionTrust>());
         Features.Set(socket);
         Features.Set(context.Features.Get<IConnectionLifetimeNotificationFeature>());
+        IDictionary<object, object?>? kept = context.Features.Get<IConnectionItemsFeature>()?.Items;
+        mark = kept?.TryGetValue(typeof(WorkerMark), out object? known) is true ? (WorkerMark)known! : new WorkerMark();
+        kept?[typeof(WorkerMark)] = mark;
         (Transport, ConnectionClosed) = (this, closed.Token);
         leaving = context.RequestAborted.Register(Abort);
     }
@@ -74,6 +79,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
         {
             session.IsStandalone = true; // a client of HTTP cannot follow MOVED
             session.IsOverHttp = true;
+            session.Mark = mark; // a worker pops a job with one request, and puts it back with the next
             if (login is not null) session.Login.LogInAs(login);
         });
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -156,6 +156,13 @@ public sealed class OverflowTests
         await PushUntilRefusedAsync(1);
         Assert.Equal("OK", await near.AskAsync("SET", "queue:result", result));
 
+        string push = $"{follower.Url}/redis/rpush/{Queue}";
+        await PushUntilRefusedAsync(1);
+        Assert.Contains("OOM", (await follower.Client.SendAsync(HttpMethod.Post, push, new byte[3_000])).Text, StringComparison.Ordinal);
+        Assert.Equal(200, (await follower.Client.SendAsync(HttpMethod.Post, $"{follower.Url}/redis/rpop/{Queue}")).Status);
+        await PushUntilRefusedAsync(1);
+        Assert.Equal(200, (await follower.Client.SendAsync(HttpMethod.Post, push, new byte[3_000])).Status);
+
         await leader.Process.KillAsync();
         await shard.LeaderAsync();
         await PushUntilRefusedAsync(1);
