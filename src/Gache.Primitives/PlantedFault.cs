@@ -229,6 +229,12 @@ public enum PlantedFault
     /// <summary>A command removes items at once, although they are due to a blocked client.</summary>
     DueItemsRemoved,
 
+    /// <summary>The sweep of a flush also deletes the keys that were written after the flush.</summary>
+    SweepDeletesNewKeys,
+
+    /// <summary>The target of a move removes the mark of a flush, and shows the flushed keys again.</summary>
+    MovedFlushForgotten,
+
     /// <summary>A shard does not index the documents of a slot that has moved to it.</summary>
     MovedSlotNotIndexed,
 

@@ -59,6 +59,9 @@ public sealed record ReplicaOptions
     /// <summary>The most bytes of the entry that has the effects of Redis commands. The log's own limit counts, too.</summary>
     public long MaxEffectsBytes { get; init; } = 16 << 20;
 
+    /// <inheritdoc cref="Store.Effects.Rehearsal.FlushedAtOnce"/>
+    public int FlushedAtOnce { get; init; } = Store.Effects.Rehearsal.DefaultFlushedAtOnce;
+
     /// <summary>The most bytes of the latest receipts that are kept for nodes of other shards.</summary>
     public long MaxReceiptBytes { get; init; } = 4 << 20;
 

@@ -2,7 +2,6 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
-using Gache.Store.Scans;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
@@ -29,6 +28,7 @@ public sealed partial class KeyValueStore
             PassDate(entry.Date);
             DeleteWhatIsOver(entry.HasEffects ? DeletedBesideACommand : DeletedByATime);
             if (!entry.HasEffects) DeleteExpiredFields();
+            if (!entry.HasEffects) SweepFlushedKeys();
             if (sweeping.Count > 0) Sweep(entry.Changes); // so that dropped items go as fast as new ones come
         }
 
@@ -47,21 +47,8 @@ public sealed partial class KeyValueStore
         if (effect.IsOfKey) ApplyToKey(slot, effect);
         else if (effect.Kind == EffectKind.Publish) Publish(slot, effect.Key, effect.Value);
         else if (effect.Kind == EffectKind.Flush) Flush(DatabaseFlush.Parse(effect.Value)!);
+        else if (effect.Kind == EffectKind.MarkFlush) MarkFlush(DatabaseFlush.Parse(effect.Value)!, effect.Count);
         else ApplyToItems(slot, effect);
-    }
-
-    private void Flush(DatabaseFlush flush)
-    {
-        foreach ((int first, int last) in flush.Slots.Ranges)
-        {
-            for (int database = flush.First; database <= flush.Last; database++)
-            {
-                if (database > 0 && table.Reserved.KeysOf(database) == 0) continue;
-                byte[] prefix = Databases.PrefixOf(database).ToArray();
-                ScanEnd end = DeleteRange(new(prefix, new ScanPosition(first, default), last, int.MaxValue, Slot.Count)).End;
-                Invariant.Holds(end == ScanEnd.Complete, $"entry {AppliedIndex} flushes a slot that this shard does not serve");
-            }
-        }
     }
 
     private void Publish(int slot, ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message)
@@ -88,7 +75,7 @@ public sealed partial class KeyValueStore
     /// <summary>Changes a key. If that ends a collection, an effect of its own has dropped the items.</summary>
     private void ApplyToKey(int slot, in KeyEffect effect)
     {
-        if (HasExpired) ExpireIfOver(slot, effect.Key, deletesFields: false);
+        if (HasHiddenKeys) ExpireIfOver(slot, effect.Key, deletesFields: false);
         switch (effect.Kind)
         {
             case EffectKind.Put:

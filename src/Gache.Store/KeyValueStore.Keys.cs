@@ -13,7 +13,7 @@ public sealed partial class KeyValueStore
     {
         int slot = Slot.Of(view.Key);
         if (!ownership.IsServed(slot)) return new ApplyResult(ApplyStatus.NotServed, Revision, false);
-        if (HasExpired) ExpireIfOver(slot, view.Key);
+        if (HasHiddenKeys) ExpireIfOver(slot, view.Key);
         ApplyResult answer = view.Kind == CommandKind.SetDocument ? SetDocument(slot, view.Key, view.Value)
             : view.Options.IsEmpty ? Write(slot, view)
             : WriteWithOptions(slot, view);

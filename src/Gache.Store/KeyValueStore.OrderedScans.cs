@@ -36,7 +36,7 @@ public sealed partial class KeyValueStore
                 return new OrderedPage(keys, read, last.Key.ToArray());
 
             last = record;
-            if (record.MayExpire && IsHidden(slot, record))
+            if (IsHidden(slot, record))
             {
                 passedLeft--;
             }

@@ -50,6 +50,7 @@ public sealed partial class KeyValueStore
 
             if (firsts.SearchedBlocks >= ScanQuery.MaxBlocksOfPage) return Page(ScanEnd.Bound, after);
             if (!firsts.TryFind(slot, out BlockRecord first) || !first.Key.StartsWith(query.Prefix.Span)) continue;
+            if (HasFlushedKeys && Databases.Of(query.Prefix.Span) is > 0 and int database && KeyCountOf(slot, database) == 0) continue;
             if (slotsLeft-- == 0) return Page(ScanEnd.Bound, after);
 
             var cursor = default(BlockCursor);
@@ -58,7 +59,7 @@ public sealed partial class KeyValueStore
             for (SeekNext(ref cursor, slot, prefix, after); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
             {
                 BlockRecord record = cursor.Record;
-                if (record.MayExpire && IsHidden(slot, record))
+                if (IsHidden(slot, record))
                 {
                     if (passedLeft-- == 0) return Page(ScanEnd.Bound, last);
                     last = record.Key;
@@ -126,7 +127,7 @@ public sealed partial class KeyValueStore
         if (without is not null) counted.Keep(without.Complement());
         ReservedCounts reserved = table.Reserved;
         if (counted.Count == Slot.Count)
-            return new(query.Database == 0 ? KeyCount - reserved.KeysOf(ReservedCounts.All) : reserved.KeysOf(query.Database), counted);
+            return new(query.Database == 0 ? KeyCount - reserved.KeysOf(ReservedCounts.All) : KeyCountIn(query.Database), counted);
 
         long keys = 0;
         foreach (int slot in counted.Slots) keys += KeyCountOf(slot, query.Database);
@@ -136,8 +137,9 @@ public sealed partial class KeyValueStore
     /// <summary>Returns the number of keys that a database has in a slot.</summary>
     /// <param name="slot">0 to 16,383.</param>
     /// <param name="database">Any database.</param>
-    public long KeyCountOf(int slot, int database) =>
-        database == 0 ? table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.All, slot) : table.Reserved.KeysOf(database, slot);
+    public long KeyCountOf(int slot, int database) => database == 0
+        ? table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.All, slot)
+        : table.Reserved.KeysOf(database, slot) - table.Flushed.KeysOf(database, slot);
 
     /// <summary>The number of keys in all databases. People see this one: <see cref="KeyCount"/> includes gache's own keys.</summary>
     public long UserKeyCount => KeyCount - table.Reserved.KeysOf(ReservedCounts.Internal);
@@ -157,12 +159,15 @@ public sealed partial class KeyValueStore
 
         for (int database = Math.Max(1, Databases.Of(application, 0)); Databases.ApplicationOf(database) == application; database++)
         {
-            if (reserved.KeysOf(database) == 0) continue;
-            sizes.Add(new DatabaseSize(database, reserved.KeysOf(database), reserved.ExpiringOf(database)));
+            long live = KeyCountIn(database); // flushed keys count as expiring until they are deleted
+            if (live > 0) sizes.Add(new DatabaseSize(database, live, Math.Min(live, reserved.ExpiringOf(database))));
         }
 
         return sizes;
     }
+
+    /// <summary>Returns the number of keys in a database above 0.</summary>
+    private long KeyCountIn(int database) => table.Reserved.KeysOf(database) - table.Flushed.KeysOf(database);
 
     private bool MayScan(int slot, SlotSet? without) =>
         (ownership.IsServed(slot) && without?.Contains(slot) is not true) || Planted.Is(PlantedFault.ScanOfForeignSlots);
@@ -253,7 +258,7 @@ public sealed partial class KeyValueStore
                 }
 
                 BlockRecord record = cursor.Record;
-                bool isOver = record.MayExpire && IsOver(slot, record);
+                bool isOver = IsOver(slot, record);
                 after = LongKeys.Copy(record.Key, buffer);
                 if (isOver)
                 {

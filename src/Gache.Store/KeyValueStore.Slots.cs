@@ -113,6 +113,7 @@ public sealed partial class KeyValueStore
         Invariant.Holds(now.Phase is SlotPhase.Owned or SlotPhase.Leaving or SlotPhase.Handed && now.Epoch <= epoch, $"slot {slot} is not here, or later than at epoch {epoch}");
         if (now.IsServed && HasTimes(slot)) clocks.Stop(slot, time.Applied);
         ownership[slot] = new SlotState(SlotPhase.Handed, epoch, new SlotTransfer(owner));
+        FollowMark(slot);
     }
 
     /// <summary>Serves a slot again at its next epoch, for a recovery. Its time goes on from where it was stopped.</summary>
@@ -124,7 +125,7 @@ public sealed partial class KeyValueStore
         if (HasTimes(slot)) clocks.Start(slot, SlotTime(slot), time.Applied);
         else clocks.Forget(slot);
         ownership[slot] = new SlotState(SlotPhase.Owned, now.Epoch + 1, default);
-        Schedule(slot);
+        FollowOwner(slot);
     }
 
     /// <summary>Returns the command that ends an import with the records that are here, whatever its source had sent last.</summary>
@@ -199,7 +200,8 @@ public sealed partial class KeyValueStore
                 bool isOne = SlotCommand.TryParse(view.Kind, view.Value, out SlotCommand one, out ReadOnlySpan<byte> records);
                 Invariant.Holds(isOne, $"entry {AppliedIndex} is no command on a slot");
                 bool isApplied = ApplySlot(one, records);
-                Schedule(one.Slot);
+                FollowOwner(one.Slot);
+                if (one.Kind == CommandKind.TakeOver && Planted.Is(PlantedFault.MovedFlushForgotten)) RemoveMark(one.Slot);
                 return isApplied;
         }
     }
@@ -397,7 +399,7 @@ public sealed partial class KeyValueStore
             if (now.Epoch >= command.Epoch || !(isBack || now.Phase is SlotPhase.None or SlotPhase.Dropped)) continue;
             ownership[slot] = new SlotState(SlotPhase.Owned, command.Epoch, default);
             if (isBack && HasTimes(slot)) clocks.Start(slot, clocks.TimeOf(slot, time.Applied), time.Applied);
-            Schedule(slot);
+            FollowOwner(slot);
             taken++;
         }
 

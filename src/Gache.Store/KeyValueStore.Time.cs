@@ -23,8 +23,8 @@ public sealed partial class KeyValueStore
     private Moment foundExpiry = Moment.Never; // the earliest time and date at which a key expires that was found
 
     /// <summary>The store time at which the next record expires, in milliseconds, or <see cref="ulong.MaxValue"/> if none does.</summary>
-    /// <remarks>The items of a removed collection are due at once.</remarks>
-    public ulong NextDueMilliseconds => sweeping.Count > 0 ? 0 : Math.Min(due.NextAt, dueFields.NextAt);
+    /// <remarks>The items of a removed collection are due at once, and so are flushed keys.</remarks>
+    public ulong NextDueMilliseconds => sweeping.Count > 0 || HasFlushedKeys ? 0 : Math.Min(due.NextAt, dueFields.NextAt);
 
     /// <summary>True while items of removed collections still take memory.</summary>
     public bool HasDroppedItems => sweeping.Count > 0;
@@ -33,7 +33,7 @@ public sealed partial class KeyValueStore
     public bool HurriesDroppedItems => HasDroppedItems && !table.IsCaptured;
 
     /// <summary>True if records wait for their deletion, so that a leader should propose the next time entry at once.</summary>
-    public bool IsBehind => due.NextAt <= time.Applied || (hasFieldsLeft && HasExpired) || HurriesDroppedItems;
+    public bool IsBehind => due.NextAt <= time.Applied || (hasFieldsLeft && HasExpired) || HurriesDroppedItems || HasFlushedKeys;
 
     /// <summary>
     /// The next date at which a key expires, in milliseconds since 1970, or <see cref="ulong.MaxValue"/> if there is none.
@@ -57,6 +57,9 @@ public sealed partial class KeyValueStore
 
     /// <summary>True if expired records are not deleted yet.</summary>
     private bool HasExpired => Math.Min(due.NextAt, dueFields.NextAt) <= time.Applied;
+
+    /// <summary>True if expired or flushed keys are not deleted yet.</summary>
+    private bool HasHiddenKeys => HasExpired || HasFlushedKeys;
 
     /// <summary>Forgets the keys that were found so far. Call this before a read, and <see cref="HasFoundOverdue"/> after it.</summary>
     public void BeginRead() => foundExpiry = Moment.Never;
@@ -168,15 +171,21 @@ public sealed partial class KeyValueStore
         Schedule(slot);
     }
 
+    /// <summary>Returns true if a key is flushed or has expired.</summary>
     private bool IsOver(int slot, BlockRecord record) =>
+        table.Flushed.Contains(slot, record) || (record.MayExpire && HasPassed(slot, record));
+
+    private bool HasPassed(int slot, BlockRecord record) =>
         IsOver(slot, record.Due) || (FieldDues.Of(record) is { Exist: true } fields && fields.AreAllOver(PassedIn(slot)));
 
     private bool IsOver(int slot, ulong dueAt) => Dates.Is(dueAt)
         ? Dates.Decode(dueAt) <= clocks.PassedDate
         : dueAt != 0 && dueAt <= SlotTime(slot) + (Planted.Is(PlantedFault.ExpiredEarly) ? PlantedEarly : 0);
 
-    /// <summary>Returns true if an expiring key is gone for readers. Otherwise notes it for <see cref="HasFoundOverdue"/>.</summary>
-    private bool IsHidden(int slot, BlockRecord record)
+    /// <summary>Returns true if a key is gone for readers. Otherwise notes its expiry for <see cref="HasFoundOverdue"/>.</summary>
+    private bool IsHidden(int slot, BlockRecord record) => (record.MayExpire || HasFlushedKeys) && IsOverOrNote(slot, record);
+
+    private bool IsOverOrNote(int slot, BlockRecord record)
     {
         if (IsOver(slot, record)) return true;
         NoteFound(slot, record.Due);
@@ -186,11 +195,11 @@ public sealed partial class KeyValueStore
         return false;
     }
 
-    /// <summary>Deletes an expired key before a command sees it. The result is then the same as if the key had been deleted in time.</summary>
+    /// <summary>Deletes an expired or flushed key before a command sees it, as if it had been deleted in time.</summary>
     /// <remarks>A hash loses some of its expired fields, so that a condition on its old revision fails.</remarks>
     private void ExpireIfOver(int slot, ReadOnlySpan<byte> key, bool deletesFields = true)
     {
-        if (!table.Blocks.TryFind(slot, key, out BlockRecord record) || !record.MayExpire) return;
+        if (!table.Blocks.TryFind(slot, key, out BlockRecord record) || !(record.MayExpire || HasFlushedKeys)) return;
         PassedTime now = PassedIn(slot);
         if (IsOver(slot, record)) Expire(slot, key, isByFields: !IsOver(slot, record.Due));
         else if (deletesFields && FieldDues.Of(record).IsAnyOver(now)) ExpireFields(slot, key, now, DeletedBesideACommand);
@@ -228,6 +237,12 @@ public sealed partial class KeyValueStore
     /// <summary>Removes an expired key. Like any removal, this takes a revision of its own.</summary>
     private void Expire(int slot, ReadOnlySpan<byte> key, bool isByFields = false)
     {
+        if (HasFlushedKeys && table.Blocks.TryFind(slot, key, out BlockRecord record) && table.Flushed.Contains(slot, record))
+        {
+            DeleteFlushed(slot, key); // it was gone before its time came
+            return;
+        }
+
         DropItemsOf(slot, key);
         table.Remove(slot, key);
         Revision++;
@@ -246,7 +261,14 @@ public sealed partial class KeyValueStore
         dueFields.Clear();
         dates.Clear();
         sweeping.Clear();
-        for (int slot = 0; slot < Slot.Count; slot++) Schedule(slot);
+        for (int slot = 0; slot < Slot.Count; slot++) FollowOwner(slot);
+    }
+
+    /// <summary>Updates all that is derived only for served slots. Call this after a slot may have come or gone.</summary>
+    private void FollowOwner(int slot)
+    {
+        FollowMark(slot);
+        Schedule(slot);
     }
 
     /// <summary>Returns true if the slot has records that expire. Only then does the slot need a time of its own.</summary>

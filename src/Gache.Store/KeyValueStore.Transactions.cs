@@ -20,7 +20,7 @@ public sealed partial class KeyValueStore
         if (txn.SpansSlots && unserved is null) NoteLinks(txn);
 
         // A repeat must also remove expired keys. Earlier versions do so, and replicas of all versions must apply an entry alike.
-        if (unserved is null && HasExpired) ExpireKeysOf(txn);
+        if (unserved is null && HasHiddenKeys) ExpireKeysOf(txn);
         bool isRepeat = TryAnswerRepeat(txn.Slot, txn.Mark, view.Number, out ApplyResult answer); // also if the other slots have moved away
         if (!isRepeat)
         {

@@ -183,6 +183,7 @@ public sealed partial class KeyValueStore : IDisposable
     {
         if (sweepsFurther) SweepFurther();
         DeleteExpiredFields();
+        SweepFlushedKeys();
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
 
@@ -375,7 +376,7 @@ public sealed partial class KeyValueStore : IDisposable
     {
         if (!table.Blocks.TryFind(slot, key, out record)) return false;
         Reads?.Note(key, Revision);
-        return !(record.MayExpire && IsHidden(slot, record));
+        return !IsHidden(slot, record);
     }
 
     private void MoveTo(ulong index)

@@ -24,6 +24,9 @@ public static class ReservedKeys
     /// <summary>The beginning of the key that marks an unfinished import. The rest of the key chooses its slot.</summary>
     public static ReadOnlySpan<byte> Import => "\0gache/import/"u8;
 
+    /// <summary>The beginning of the key that marks the flushed keys of its slot. The rest of the key chooses that slot.</summary>
+    public static ReadOnlySpan<byte> Flush => "\0gache/flush/"u8;
+
     /// <summary>The beginning of <see cref="IndexCatalog"/>, and of its copies in other shards.</summary>
     public static ReadOnlySpan<byte> Indexes => "\0gache/indexes/"u8;
 

@@ -108,6 +108,8 @@ public class PlantedFaultsTests
         LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
         TurnsInOrderOfArrival or FullQueueRefusesCommand => RedisSeedsTests.OfFloods(),
         StalePlaceAfterSnapshot or ValueFileClosedEarly => MixedWorld.Of(Features.ColdValues, seconds: 30) with { Faults = [] },
+        SweepDeletesNewKeys => FlushSeedsTests.Of(Features.None) with { Faults = [] },
+        MovedFlushForgotten => FlushSeedsTests.Of(Features.Shards) with { Faults = [] },
         DueItemsRemoved => RedisSeedsTests.OfLastItems,
         MovedSlotNotIndexed or SlotSearchedTwice or SearchSeesLaterWrite => RedisSeedsTests.OfSearches with { Faults = [] },
         IndexOutlivesSnapshot => RedisSeedsTests.OfSearchesAndSnapshots,

@@ -119,6 +119,9 @@ public sealed class World
     /// <inheritdoc cref="WorldOptions.HasBusyQueues"/>
     internal bool HasBusyQueues => options.HasBusyQueues;
 
+    /// <inheritdoc cref="WorldOptions.HasLargeFlushes"/>
+    internal bool HasLargeFlushes => options.HasLargeFlushes;
+
     /// <inheritdoc cref="WorldOptions.HasTinyTurns"/>
     internal bool HasTinyTurns => options.HasTinyTurns;
 

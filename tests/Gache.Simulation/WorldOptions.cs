@@ -81,6 +81,9 @@ public sealed record WorldOptions
     /// <summary>True if queues have many workers and frequent bursts of jobs. Woken workers then share a follower's request.</summary>
     internal bool HasBusyQueues { get; init; }
 
+    /// <summary>True if clients use a database whose flushes take many entries. It excludes <see cref="Features.Commands"/>.</summary>
+    internal bool HasLargeFlushes { get; init; }
+
     /// <summary>True if the nodes' gates let only a few Redis commands pass at once. Some clients then send floods of pipelines.</summary>
     public bool HasTinyTurns { get; init; }
 

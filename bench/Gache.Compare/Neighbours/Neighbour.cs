@@ -22,6 +22,7 @@ internal sealed record Neighbour(string Name, int Connections, int Depth, Func<i
         new("deep-hsets", 50, 1_000, static (c, i) => ["HSET", $"wh:{c}:{i}", "f", LoadProgram.Value]),
         new("deep-reads", 50, 1_000, static (c, i) => ["EXISTS", $"w:{c}:{i}"]) { SetUp = DeepWrites.Pipelines.SelectMany(static p => p) },
         new("deep-scripts", 50, 16, static (c, _) => ["EVAL", MillisecondScript, "1", $"n:{c}"]),
+        new("flush", 1, 2, static (_, i) => i == 0 ? ["SELECT", "1"] : ["FLUSHDB", "ASYNC"]) { SetUp = FillCache(), RunsOnce = true },
     ];
 
     /// <summary>The commands that store its data. Their replies must be short.</summary>
@@ -33,4 +34,12 @@ internal sealed record Neighbour(string Name, int Connections, int Depth, Func<i
     /// <summary>The commands of each connection.</summary>
     public IEnumerable<IEnumerable<string[]>> Pipelines =>
         Enumerable.Range(0, Connections).Select(c => Enumerable.Range(0, Depth).Select(i => CommandOf(c, i)));
+
+    /// <summary>Returns the commands that store a million keys in database 1.</summary>
+    private static IEnumerable<string[]> FillCache()
+    {
+        yield return ["SELECT", "1"];
+        for (int first = 0; first < 1_000_000; first += 500)
+            yield return ["MSET", .. Enumerable.Range(first, 500).SelectMany(static i => (string[])[$"page:{i}", "x"])];
+    }
 }

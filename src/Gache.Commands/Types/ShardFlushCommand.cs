@@ -4,32 +4,60 @@ using Gache.Store.Slots;
 
 namespace Gache.Commands.Types;
 
-/// <summary>One shard's part of <c>FLUSHDB</c> or <c>FLUSHALL</c>. Only nodes send it, and always alone.</summary>
-/// <remarks>Its argument is a <see cref="DatabaseFlush"/>. The reply has the shard's part, and the number of removed keys.</remarks>
+/// <summary>One shard's part of <c>FLUSHDB</c> or <c>FLUSHALL</c>. Only nodes send these commands, and always alone.</summary>
+/// <remarks>
+/// The argument is a <see cref="DatabaseFlush"/>. The reply has the shard's part, and a number of keys. A third element says that
+/// flushed keys still wait for their deletion. Earlier versions ignore it.
+/// </remarks>
 public static class ShardFlushCommand
 {
-    /// <summary>The row.</summary>
-    internal static CommandRow Row { get; } = new("FLUSH.SHARD", CommandGroup.Keys, "", 2, "")
-    {
-        Access = KeyAccess.Write, ReachOf = static _ => Reach.Shard, Run = Flush,
-        SlotWithoutKeys = static args => DatabaseFlush.Parse(args.Span(1))?.Slots.Slots.First() ?? -1,
-    };
+    /// <summary>The row of the flush.</summary>
+    internal static CommandRow Row { get; } = RowOf("FLUSH.SHARD", KeyAccess.Write, Flush);
+
+    /// <summary>The row that asks whether the flushed keys are deleted. Only a shard of feature level 10 gets it.</summary>
+    internal static CommandRow CheckRow { get; } = RowOf("FLUSH.CHECK", KeyAccess.None, Check);
 
     /// <summary>Returns the command for the shard of a flush's first slot.</summary>
     public static Invocation Of(DatabaseFlush flush) => new(Row, RespArgs.Of("FLUSH.SHARD"u8.ToArray(), flush.Encode()));
 
-    /// <summary>Returns the slots of a reply, and the number of their removed keys; null if they must be removed in slices.</summary>
-    public static (SlotSet Slots, long? Removed) ReadReply(ReadOnlyMemory<byte> reply)
+    /// <summary>Returns the command that asks the shard of a flush's first slot whether it has deleted the flushed keys.</summary>
+    public static Invocation CheckOf(DatabaseFlush flush) => new(CheckRow, RespArgs.Of("FLUSH.CHECK"u8.ToArray(), flush.Encode()));
+
+    /// <summary>Reads a reply.</summary>
+    /// <returns>
+    /// The shard's slots; the number of their removed keys, or null if they must be removed in slices; whether the shard still sweeps.
+    /// </returns>
+    public static (SlotSet Slots, long? Removed, bool IsSweeping) ReadReply(ReadOnlyMemory<byte> reply)
     {
         RespArgs parts = Replies.ToArgs(reply);
-        return (DatabaseFlush.Parse(parts.Span(0))!.Slots, Numbers.TryParse(parts.Span(1), out long removed) ? removed : null);
+        long? removed = Numbers.TryParse(parts.Span(1), out long number) ? number : null;
+        return (DatabaseFlush.Parse(parts.Span(0))!.Slots, removed, parts.Count > 2);
     }
+
+    private static CommandRow RowOf(string name, KeyAccess access, CommandFunction run) => new(name, CommandGroup.Keys, "", 2, "")
+    {
+        Access = access, ReachOf = static _ => Reach.Shard, Run = run,
+        SlotWithoutKeys = static args => DatabaseFlush.Parse(args.Span(1))?.Slots.Slots.First() ?? -1,
+    };
 
     private static void Flush(CommandContext context, in RespArgs args)
     {
-        bool isDone = ((Rehearsal)context.Stored).TryFlush(DatabaseFlush.Parse(args.Span(1))!, out DatabaseFlush own, out long keys);
-        context.Reply.Array(2);
+        FlushEnd end = ((Rehearsal)context.Stored).Flush(DatabaseFlush.Parse(args.Span(1))!, out DatabaseFlush own, out long keys);
+        Reply(context, own, end == FlushEnd.NotDone ? null : keys, isSweeping: end == FlushEnd.Marked);
+    }
+
+    private static void Check(CommandContext context, in RespArgs args)
+    {
+        (var keys, DatabaseFlush wanted) = ((AppliedKeys)context.Stored, DatabaseFlush.Parse(args.Span(1))!);
+        wanted.Slots.Keep(keys.ServedSlots());
+        Reply(context, wanted, removed: 0, keys.HasFlushedKeys(wanted.First, wanted.Last));
+    }
+
+    private static void Reply(CommandContext context, DatabaseFlush own, long? removed, bool isSweeping)
+    {
+        context.Reply.Array(isSweeping ? 3 : 2);
         context.Reply.Bulk(own.Encode().Span);
-        context.Reply.Bulk(isDone ? keys.ToString(CultureInfo.InvariantCulture) : "left");
+        context.Reply.Bulk(removed?.ToString(CultureInfo.InvariantCulture) ?? "left");
+        if (isSweeping) context.Reply.Bulk("sweeping");
     }
 }

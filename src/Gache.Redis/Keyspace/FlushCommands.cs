@@ -12,6 +12,7 @@ using Gache.Redis.Search;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Store;
+using Gache.Store.Effects;
 using Gache.Store.Slots;
 using static Gache.Redis.CommandOutcome;
 
@@ -84,13 +85,16 @@ internal static class FlushCommands
             session.Deadline.Start(); // the time of the first shard begins here
             await host.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
             var run = new FlushRun(session, permit, host.Work, own);
-            CommandOutcome outcome = await run.RunAsync(new(first, last, slots.Seen!)).ConfigureAwait(false);
+            var flush = new DatabaseFlush(first, last, slots.Seen!);
+            CommandOutcome outcome = await run.RunAsync(flush).ConfigureAwait(false);
             if (outcome.Error is not null && outcome.Kind != CommandOutcomeKind.Unknown) return outcome;
             gate.Flushes.Window.NoteProgress(host.NowMilliseconds);
             Announce(host, isOfAllShards ? default : own.Status.Shard);
             DeletionLog.Write(
                 host.Node.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
                 session.Details.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
+            session.Turns.End(turn); // other flushes need not wait for the sweep
+            if (outcome.Error is null) await run.WaitForSweepsAsync(flush).ConfigureAwait(false);
             bool dropsIndexes = outcome.Error is null && first == 0 && slots.Seen!.Contains(StoredCatalog.HomeSlot) && host.HasJson;
             return dropsIndexes ? await DropIndexesAsync(session, permit).ConfigureAwait(false) : outcome;
         }

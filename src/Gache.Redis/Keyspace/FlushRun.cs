@@ -18,6 +18,7 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
 {
     private static readonly RequestFailure TooLate = new(new Declined(ProblemTable.NodeSilent, "the shard did not answer in time"));
 
+    private readonly SlotSet sweeping = new(); // their flushed keys are hidden, and perhaps not deleted yet
     private bool hasDeleted;
 
     /// <summary>The number of keys that are known to be removed.</summary>
@@ -37,7 +38,9 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
             if (ofShard.Error is { Kind: not ErrorKind.NeedsNewerLeader } error)
                 return Failed(error, ofShard.Failure?.Detail ?? error.Text, ofShard.IsUnknown);
 
-            (SlotSet slots, long? removed) = ofShard.Error is null ? ShardFlushCommand.ReadReply(ofShard.Result.Value) : (left, null);
+            (SlotSet slots, long? removed, bool isSweeping) =
+                ofShard.Error is null ? ShardFlushCommand.ReadReply(ofShard.Result.Value) : (left, null, false);
+            if (isSweeping) sweeping.Add(slots);
             if (removed is null) sliced.Add(slots);
             Removed += removed ?? 0;
             (left, hasDeleted) = (left.Except(slots), hasDeleted || ofShard.Result.HasChanged);
@@ -54,6 +57,24 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
         }
 
         return new CommandOutcome(CommandOutcomeKind.Done);
+    }
+
+    /// <summary>Waits until the shards have deleted the keys that the flush has hidden, so that their memory is free.</summary>
+    /// <remarks>The flush has taken effect, and any leader completes it. So an error or the timeout only ends this wait.</remarks>
+    public async Task WaitForSweepsAsync(DatabaseFlush flush)
+    {
+        RedisHost host = session.Host;
+        long endsAt = host.NowMilliseconds + (long)host.Runner.LongTimeout.TotalMilliseconds;
+        for (SlotSet left = sweeping; left.Count > 0 && host.NowMilliseconds < endsAt && !session.Deadline.HasClientLeft;)
+        {
+            session.Deadline.Start();
+            var call = new CommandCall([ShardFlushCommand.CheckOf(flush with { Slots = left })]) { Options = session.Options };
+            CommandOperation ofShard = await session.CallAsync(permit, call).ConfigureAwait(false);
+            if (ofShard.Error is not null) return;
+            (SlotSet slots, _, bool isSweeping) = ShardFlushCommand.ReadReply(ofShard.Result.Value);
+            if (isSweeping) await host.Router.Loop.PauseAsync();
+            else left = left.Except(slots);
+        }
     }
 
     private async Task<RequestFailure?> DeleteInSlicesAsync(int database, int first, int last)

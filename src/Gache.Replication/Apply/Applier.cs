@@ -82,6 +82,7 @@ internal sealed class Applier(
 
                     if (longEntry is null) next.Add(entry);
                     if (entry.Kind == EntryKind.Command && (CommandKind)entry.Payload.Span[0] == CommandKind.Txn) break; // it may pack
+                    if (store.HasFlushedKeys) break; // it may delete a slice of them
                 }
 
                 if (next.Entries.Length > 1) store.Expect(next.Keys, areWritten: true);

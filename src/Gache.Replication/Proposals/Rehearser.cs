@@ -30,7 +30,11 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private static readonly byte[] AnyEffects = EffectsEntry.EncodeEmpty(default);
 
     private readonly RaftCore core = state.Core;
-    private readonly Rehearsal rehearsal = new(state.Store, (int)Math.Min(state.Log.MaxEntryBytes, state.Options.MaxEffectsBytes));
+    private readonly Rehearsal rehearsal = new(state.Store, (int)Math.Min(state.Log.MaxEntryBytes, state.Options.MaxEffectsBytes))
+    {
+        FlushedAtOnce = state.Options.FlushedAtOnce,
+    };
+
     private readonly List<RequestOperation> rehearsed = []; // by the present rehearsal
     private readonly Queue<(RequestOperation Request, ulong Index, ulong Term)> proposed = new();
     private readonly Queue<RequestOperation> waitingLong = new();

@@ -63,7 +63,10 @@ internal sealed class Evictor
     private long TrialBytes => Math.Min(store.Indexes?.TrialBytes ?? 0, space.MemoryBoundBytes / 10);
 
     /// <summary>The memory that removed keys still hold. The size of collections that clients removed is unknown: a tenth.</summary>
-    private long SoonFreeBytes => Math.Max(UnsweptBytes + OldRecordBytes, store.HasDroppedItems ? space.MemoryBoundBytes / 10 : 0);
+    /// <remarks>Flushed keys count as the whole fifth. Otherwise keys of other databases would go in their place.</remarks>
+    private long SoonFreeBytes => Math.Max(
+        UnsweptBytes + OldRecordBytes,
+        store.HasFlushedKeys ? space.MemoryBoundBytes / 5 : store.HasDroppedItems ? space.MemoryBoundBytes / 10 : 0);
 
     /// <summary>The old records that will soon go. A snapshot keeps evicted keys, so a further eviction would free nothing.</summary>
     /// <remarks>Those of backups count for less than the fifth, so that writes never wait for a slow client.</remarks>

@@ -284,6 +284,13 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return store;
     }
 
+    /// <summary>Returns true if flushed keys of the databases from the first to the last one wait for their deletion.</summary>
+    public bool HasFlushedKeys(int first, int last)
+    {
+        Reach(0, Slot.Count - 1);
+        return Enumerable.Range(first, last - first + 1).Any(database => store.Table.Flushed.KeysOf(database) > 0);
+    }
+
     /// <summary>Lists the served slots that have the mark of an unfinished import.</summary>
     public IEnumerable<int> SlotsWithImportMark()
     {

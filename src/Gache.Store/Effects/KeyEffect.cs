@@ -61,6 +61,10 @@ internal enum EffectKind : byte
 
     /// <summary>Changes a document, with a new revision, from level 8 on. Its value is a <see cref="DocumentSplice"/>.</summary>
     SpliceDocument = 18,
+
+    /// <summary>Hides all keys of databases above 0, from level 10 on. Its count is the work of a slice that deletes them.</summary>
+    /// <remarks>It has no key, and its value is a <see cref="DatabaseFlush"/>.</remarks>
+    MarkFlush = 19,
 }
 
 /// <summary>One physical change.</summary>
@@ -102,13 +106,14 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     private bool HasDue => IsOfKey ? Kind != EffectKind.Remove : Kind == EffectKind.SetItemDue;
 
-    private bool HasCount => Kind is EffectKind.RemoveItems or EffectKind.CopyItems or EffectKind.AppendItems or EffectKind.ThinItems;
+    private bool HasCount => Kind is EffectKind.RemoveItems or EffectKind.CopyItems or EffectKind.AppendItems or EffectKind.ThinItems
+        or EffectKind.MarkFlush;
 
     private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish
         or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice or EffectKind.SpliceDocument
-        or EffectKind.CopyItems or EffectKind.CopyValue or EffectKind.AppendItems or EffectKind.ThinItems;
+        or EffectKind.CopyItems or EffectKind.CopyValue or EffectKind.AppendItems or EffectKind.ThinItems or EffectKind.MarkFlush;
 
-    private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
+    private bool IsValid => Key.IsEmpty == (Kind is EffectKind.Flush or EffectKind.MarkFlush) && Slot < Slots.Slot.Count
         && Value.Length <= StoreLimits.MaxStoredBytes && FitsItsKind;
 
     private bool FitsItsKind => Kind switch
@@ -128,6 +133,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.ThinItems => ItemKeys.IsOfItem(Key) && Count > 0 && Value.Length == ItemThinning.MarkBytesOf(Count),
         EffectKind.CopyValue => Key.Length <= StoreLimits.MaxLongKeyBytes && Value.Length is > 0 and <= StoreLimits.MaxLongKeyBytes,
         EffectKind.Flush => DatabaseFlush.Parse(Value) is not null,
+        EffectKind.MarkFlush => Count > 0 && DatabaseFlush.Parse(Value) is { First: > 0 },
         _ => false,
     };
 

@@ -281,7 +281,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private protected override bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record)
     {
         if (open.Count > 0 && open.TryGetValue(key, out Collection? collection)) Save(collection);
-        if (!table.Blocks.TryFind(slot, key.Span, out record)) return false;
+        if (!table.Blocks.TryFind(slot, key.Span, out record) || table.Flushed.Contains(slot, record)) return false;
         Store.Reads?.Note(key.Span, Store.Revision);
         if (record.IsLarge) Found?.Note(slot, record);
         bool isOver = record.Expires && Store.Remaining(slot, record.Due, Now) == 0;

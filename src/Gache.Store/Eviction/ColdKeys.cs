@@ -107,7 +107,8 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
 
     private void MoveHand() => hand = hand.Prefix + 1 < keys.Prefixes.Length ? (hand.Slot, hand.Prefix + 1, []) : (hand.Slot + 1, 0, []);
 
-    private bool MayGo(BlockRecord record) => !keys.NeedExpiry || (record.Expires && keys.Contains(record.Key));
+    private bool MayGo(BlockRecord record) =>
+        (!keys.NeedExpiry || (record.Expires && keys.Contains(record.Key))) && !store.Table.Flushed.Contains(hand.Slot, record);
 
     /// <summary>Returns the revision of a key's last use in the upper half. The lower half orders keys that arrived together.</summary>
     /// <remarks>The revisions of a moved key are those of another shard, and its reads there are unknown. So its arrival counts.</remarks>

@@ -5,6 +5,7 @@ using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
 using Gache.Store.Effects;
+using Gache.Store.Flushes;
 using Gache.Store.Idempotency;
 using Gache.Store.Items;
 using Gache.Store.Memory;
@@ -66,6 +67,9 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
 
     /// <summary>The part of the keys that is not in database 0.</summary>
     public ReservedCounts Reserved { get; } = new();
+
+    /// <summary>The keys that a flush has hidden.</summary>
+    public FlushedKeys Flushed { get; } = new();
 
     /// <summary>The running snapshot, or null. It is called before each change of a record.</summary>
     public SnapshotCapture? Capture { get; set; }
@@ -335,6 +339,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         Array.Clear(counts);
         Array.Clear(slotBytes);
         Reserved.Clear();
+        Flushed.Clear();
         Checksum = 0;
         (KeyCount, ItemCount) = (0, 0);
         (IdempotencyCount, IdempotencyValueBytes) = (0, 0);
@@ -427,6 +432,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         else AddChecksum(slot, record.ChecksumIn(slot));
         slotBytes[(uint)slot % Slot.Count] += BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes += record.Value.Length;
+        if (Flushed.Exist) Flushed.Count(slot, record, 1);
         if (!record.MayExpire) return;
         AddDues(slot, record);
         if (Cold.IsOn && !IsRehearsing) Cold.Listed.Note(slot, record, exists: true);
@@ -439,6 +445,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         else AddChecksum(slot, UInt128.Zero - record.ChecksumIn(slot));
         slotBytes[(uint)slot % Slot.Count] -= BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
+        if (Flushed.Exist) Flushed.Count(slot, record, -1);
         if (record.Flags == 0) return default;
         if (Cold.IsOn && !IsRehearsing) Cold.Listed.Note(slot, record, exists: false);
         (ulong firstTime, ulong firstDate, _, _) = FieldDues.Of(record);

@@ -100,6 +100,24 @@ public sealed class DatabaseTests
         Assert.NotNull(await ShardOf(node, way, OwnKey).StoredAsync(Encoding.UTF8.GetBytes(OwnKey)));
     }
 
+    /// <summary>The keys are too many for one slice, also in each of two shards.</summary>
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_large_flush_is_answered_when_its_keys_are_deleted(Way way)
+    {
+        await using RedisNode node = await StartAsync(way);
+        using RespClient client = await node.ConnectAsync(), watcher = await node.ConnectAsync();
+        await client.AskLinesAsync("SELECT 1");
+        foreach (int[] keys in Enumerable.Range(0, 40_000).Chunk(1_000))
+            Assert.Equal("OK", await client.AskLineAsync($"MSET {string.Join(' ', keys.Select(i => $"{{{keys[0]}}}{i} v"))}"));
+
+        Assert.Equal(["OK", "OK"], await watcher.AskLinesAsync("SELECT 1", "WATCH {0}0"));
+        Assert.Equal(["OK", ":0"], await client.AskLinesAsync("FLUSHDB ASYNC", "DBSIZE"));
+        Assert.Equal("nil", (await watcher.AskLinesAsync("MULTI", "SET {0}0 1", "EXEC"))[^1]);
+        foreach (IShard shard in node.Shards)
+            Assert.Equal("0", (await shard.InspectOwnAsync(TestNode.Free, static (store, _) => $"{store.UserKeyCount}")).Seen);
+    }
+
     [Theory]
     [InlineData("FLUSHDB")]
     [InlineData("SELECT 1", "FLUSHALL")]
@@ -118,6 +136,7 @@ public sealed class DatabaseTests
     [InlineData("-ERR syntax error", "FLUSHALL SYNC ASYNC")]
     [InlineData("-ERR syntax error", "SCAN 0 TYPE")]
     [InlineData("-ERR unknown command", "FLUSH.SHARD x")]
+    [InlineData("-ERR unknown command", "FLUSH.CHECK x")]
     [InlineData("-ERR FLUSHDB is not supported inside MULTI", "MULTI", "FLUSHDB")]
     [InlineData("-ERR unknown command 'SWAPDB': gache stores the database number in each key", "SWAPDB 0 1")]
     public async Task A_bad_command_is_refused_and_changes_nothing(string error, params string[] lines)

@@ -21,6 +21,9 @@ internal static class RedisCounts
     public const string Orders = "orders";
     public const string Expiries = "expiries";
     public const string Flushes = "flushes";
+
+    /// <summary>Reads at a node whose store had flushed keys.</summary>
+    public const string ReadsBesideSweeps = "reads beside sweeps";
     public const string Scans = "listings by SCAN or KEYS";
     public const string ResumedScans = "listings that went on after an error";
     public const string Subscriptions = "subscribed connections that got all messages";

@@ -63,6 +63,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (plot == RedisPlot.Backlog) workloads.Add(new Backlogs(this, random.Fork()));
         if (world.Has(Features.ColdValues)) workloads.Add(new ColdJobs(this, random.Fork()));
         if (world.Has(Features.ColdValues)) Keys = [.. Keys, ColdJobs.Tag];
+        if (world.HasLargeFlushes) workloads.Add(new SweptFlushes(this, random.Fork()));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
         if (world.Has(Features.NodeCommands))
         {

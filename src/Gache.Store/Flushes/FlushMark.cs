@@ -1,0 +1,61 @@
+using Gache.Primitives;
+using Gache.Store.Slots;
+
+namespace Gache.Store.Flushes;
+
+/// <summary>Says which keys of one slot are flushed, and not deleted yet. It is a record of that slot, from feature level 10 on.</summary>
+/// <remarks>
+/// Format of the value, little-endian: <see cref="SliceWork"/> (4 bytes), the length of <see cref="After"/> (4) and that key, then for
+/// each database its number (4) and its revision (8).
+/// </remarks>
+/// <param name="SliceWork">The work that one entry may do, if it begins in this slot.</param>
+/// <param name="After">The last key that the sweep has passed in the first database; empty if it has not begun.</param>
+/// <param name="Flushed">The databases, in the order of the sweep. There is at least one.</param>
+internal sealed record FlushMark(int SliceWork, byte[] After, FlushedDatabase[] Flushed)
+{
+    private const int DatabaseBytes = sizeof(uint) + sizeof(ulong);
+
+    private static readonly KeyInEachSlot Keys = new(ReservedKeys.Flush.ToArray());
+
+    /// <summary>Returns the key of a slot's mark.</summary>
+    public static byte[] KeyIn(int slot) => Keys.In(slot);
+
+    /// <summary>Reads a mark. Its counts of keys are 0.</summary>
+    public static FlushMark Parse(ReadOnlySpan<byte> value)
+    {
+        var reader = new ByteReader(value);
+        (int sliceWork, byte[] after) = ((int)reader.ReadUInt32(), reader.ReadBlob().ToArray());
+        var flushed = new FlushedDatabase[reader.Remaining / DatabaseBytes];
+        for (int i = 0; i < flushed.Length; i++) flushed[i] = new((int)reader.ReadUInt32(), reader.ReadUInt64(), Keys: 0);
+        bool isValid = reader is { IsValid: true, Remaining: 0 } && sliceWork > 0 && flushed.Length > 0;
+        Invariant.Holds(isValid, "the mark of a flush cannot be read");
+        return new FlushMark(sliceWork, after, flushed);
+    }
+
+    /// <summary>Encodes the mark.</summary>
+    public void WriteTo(ByteWriter writer)
+    {
+        writer.WriteUInt32((uint)SliceWork);
+        writer.WriteBlob(After);
+        foreach (FlushedDatabase one in Flushed)
+        {
+            writer.WriteUInt32((uint)one.Database);
+            writer.WriteUInt64(one.Revision);
+        }
+    }
+
+    /// <summary>Returns the position of a database in <see cref="Flushed"/>, or -1.</summary>
+    public int IndexOf(int database)
+    {
+        for (int i = 0; i < Flushed.Length; i++)
+            if (Flushed[i].Database == database) return i;
+
+        return -1;
+    }
+}
+
+/// <summary>The flushed keys that one database has in a slot.</summary>
+/// <param name="Database">The database. It is never 0.</param>
+/// <param name="Revision">Its keys up to this revision are flushed. The revisions of a slot rise, also when it moves.</param>
+/// <param name="Keys">The number of those keys. It is derived from the records, and is in no format.</param>
+internal record struct FlushedDatabase(int Database, ulong Revision, long Keys);

@@ -1,0 +1,154 @@
+using System.Runtime.CompilerServices;
+using Gache.Primitives;
+using Gache.Store.Blocks;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Gache.Store.Flushes;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Store;
+
+/// <summary>Flushes: a small one deletes its keys, and a large one marks them for a sweep. See DESIGN.md, "A flush".</summary>
+public sealed partial class KeyValueStore
+{
+    // The work of a sweep counts small strings. These numbers are a format (P5).
+    private const int WorkOfFlushedHead = 4;
+    private const int FlushedBytesOfWork = 2_048;
+
+    private readonly ByteWriter encodedMark = new();
+
+    /// <summary>True while flushed keys wait for their deletion. Each time entry then deletes a slice of them.</summary>
+    public bool HasFlushedKeys => table.Flushed.Exist;
+
+    /// <summary>Returns the databases of a flush that have records, flushed or not. Database 0 always counts.</summary>
+    internal int[] DatabasesWithRecords(DatabaseFlush flush) =>
+    [
+        .. Enumerable.Range(flush.First, flush.Last - flush.First + 1).Where(one => one == 0 || table.Reserved.KeysOf(one) > 0),
+    ];
+
+    private void Flush(DatabaseFlush flush)
+    {
+        int[] databases = DatabasesWithRecords(flush);
+        foreach ((int first, int last) in flush.Slots.Ranges)
+        {
+            foreach (int database in databases)
+            {
+                byte[] prefix = Databases.PrefixOf(database).ToArray();
+                for (int slot = first; slot <= last; slot++)
+                {
+                    Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} flushes a slot that this shard does not serve");
+                    if (database > 0 ? table.Reserved.KeysOf(database, slot) == 0 : table.Blocks.IsEmpty(slot)) continue;
+                    DeleteRange(new(prefix, new ScanPosition(slot, default), slot, int.MaxValue, Slot.Count));
+                }
+            }
+        }
+    }
+
+    /// <summary>Marks each slot that has keys of the databases. A database that is marked already begins again.</summary>
+    private void MarkFlush(DatabaseFlush flush, int sliceWork)
+    {
+        int[] databases = DatabasesWithRecords(flush);
+        List<FlushedDatabase> flushed = [];
+        foreach (int slot in flush.Slots.Slots)
+        {
+            Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} flushes a slot that this shard does not serve");
+            FlushMark? old = table.Flushed.MarkOf(slot);
+            flushed.Clear();
+            foreach (FlushedDatabase other in old?.Flushed ?? [])
+                if (other.Database < flush.First || other.Database > flush.Last) flushed.Add(other);
+
+            byte[] after = flushed.Count > 0 && flushed[0] == old!.Flushed[0] ? old.After : [];
+            int others = flushed.Count;
+            foreach (int database in databases)
+                if (table.Reserved.KeysOf(database, slot) is > 0 and long keys) flushed.Add(new(database, Revision, keys));
+
+            if (flushed.Count > others) PutMark(slot, new FlushMark(sliceWork, after, [.. flushed]));
+        }
+    }
+
+    /// <summary>Deletes a slice of the flushed keys, from the lowest slot on.</summary>
+    private void SweepFlushedKeys()
+    {
+        if (!HasFlushedKeys) return;
+        for (int work = table.Flushed.MarkOf(table.Flushed.FirstSlot)!.SliceWork; work > 0 && HasFlushedKeys;)
+        {
+            int slot = table.Flushed.FirstSlot;
+            FlushMark mark = table.Flushed.MarkOf(slot)!;
+            work--; // the change of the mark
+            if (SweepFirstDatabase(slot, mark, ref work) is { } passed) PutMark(slot, mark with { After = passed });
+            else if (mark.Flushed.Length > 1) PutMark(slot, mark with { After = [], Flushed = mark.Flushed[1..] });
+            else RemoveMark(slot);
+            if (table.Dues.Version != scheduledVersion) ScheduleChanged(slot);
+        }
+    }
+
+    /// <summary>Passes at least one key. Returns the last one if the work is used up, or null if no flushed key is left.</summary>
+    [SkipLocalsInit]
+    private byte[]? SweepFirstDatabase(int slot, FlushMark mark, ref int work)
+    {
+        Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
+        ReadOnlySpan<byte> prefix = Databases.PrefixOf(mark.Flushed[0].Database);
+        scoped ReadOnlySpan<byte> after = mark.After;
+        var cursor = default(BlockCursor);
+        while (mark.Flushed[0].Keys > 0)
+        {
+            SeekNext(ref cursor, slot, prefix, after);
+            if (!cursor.IsAtPrefix(prefix)) break; // a torn import may have mixed the mark with older records
+            BlockRecord record = cursor.Record;
+            bool isFlushed = table.Flushed.Contains(slot, record) || Planted.Is(PlantedFault.SweepDeletesNewKeys);
+            work -= (record.IsHead ? WorkOfFlushedHead : 1) + ((record.Key.Length + record.ValueLength) / FlushedBytesOfWork);
+            after = LongKeys.Copy(record.Key, buffer);
+            if (isFlushed) DeleteFlushed(slot, after);
+            if (work <= 0 && mark.Flushed[0].Keys > 0) return after.ToArray();
+        }
+
+        return null;
+    }
+
+    /// <summary>Deletes a flushed key. Observers are told, but Redis has no notification for it.</summary>
+    private void DeleteFlushed(int slot, ReadOnlySpan<byte> key) =>
+        Write(slot, new CommandView(CommandKind.Delete, 0, key, default), notifies: false);
+
+    private void PutMark(int slot, FlushMark mark)
+    {
+        byte[] key = FlushMark.KeyIn(slot);
+        encodedMark.Clear();
+        mark.WriteTo(encodedMark);
+        table.Set(slot, key, Revision, encodedMark.Written);
+        table.Flushed.Set(slot, mark);
+        NoteChange(slot, key);
+    }
+
+    private void RemoveMark(int slot)
+    {
+        byte[] key = FlushMark.KeyIn(slot);
+        table.Remove(slot, key);
+        table.Flushed.Set(slot, null);
+        NoteChange(slot, key);
+    }
+
+    /// <summary>Reads the mark of a slot that is served from now on, or forgets that of a slot that is no longer served.</summary>
+    private void FollowMark(int slot)
+    {
+        if (table.Flushed.MarkOf(slot) is not null)
+        {
+            if (!ownership.IsServed(slot)) table.Flushed.Set(slot, null);
+            return;
+        }
+
+        if (!ownership.IsServed(slot) || table.Reserved.KeysOf(ReservedCounts.Internal, slot) == 0) return;
+        var cursor = default(BlockCursor);
+        cursor.SeekFrom(table.Blocks, slot, ReservedKeys.Flush);
+        if (!cursor.IsAtPrefix(ReservedKeys.Flush)) return;
+        var mark = FlushMark.Parse(cursor.Record.Value);
+        foreach (ref FlushedDatabase one in mark.Flushed.AsSpan())
+        {
+            ReadOnlySpan<byte> prefix = Databases.PrefixOf(one.Database);
+            for (cursor.SeekFrom(table.Blocks, slot, prefix); cursor.IsAtPrefix(prefix); cursor.MoveNext())
+                if (cursor.Record.Revision <= one.Revision) one.Keys++;
+        }
+
+        table.Flushed.Set(slot, mark);
+    }
+}

@@ -1,0 +1,216 @@
+using System.Text;
+using Gache.Store.Changes;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+using Gache.Store.Moves;
+using Gache.Store.Scans;
+using Gache.Store.Settings;
+using Gache.Store.Slots;
+using Gache.Store.Tests.Backups;
+using Gache.Store.Tests.Moves;
+using Gache.Store.Time;
+using Xunit;
+
+namespace Gache.Store.Tests.Effects;
+
+/// <summary>P5, P10: a large flush hides its keys at once, and time entries delete them in slices.</summary>
+public sealed class FlushTests : IDisposable, IChangeObserver
+{
+    private const int AtOnce = 8;
+
+    private static readonly KeyEvents AllEvents = Enum.GetValues<KeyEvents>().Aggregate(static (all, one) => all | one);
+
+    private readonly KeyValueStore store = new();
+    private readonly List<KeyChangeKind> told = [];
+
+    public FlushTests() => Apply(store, FeatureLevels.Encode(FeatureLevels.Tenth));
+
+    public void Dispose() => store.Dispose();
+
+    void IChangeObserver.KeyChanged(in KeyChange change) => told.Add(change.Kind);
+
+    [Theory]
+    [InlineData(FeatureLevels.Tenth, 1, AtOnce, FlushEnd.Deleted)]
+    [InlineData(FeatureLevels.Tenth, 1, AtOnce + 1, FlushEnd.Marked)]
+    [InlineData(FeatureLevels.Tenth, 0, AtOnce + 1, FlushEnd.Deleted)]
+    [InlineData(FeatureLevels.Ninth, 1, AtOnce + 1, FlushEnd.Deleted)]
+    public void Only_a_large_flush_above_database_0_at_level_10_takes_further_entries(uint level, int database, int keys, FlushEnd end)
+    {
+        using var own = new KeyValueStore();
+        Apply(own, FeatureLevels.Encode(level));
+        for (int i = 0; i < keys; i++) own.Set(Key(database, $"{i}"), "v"u8);
+        Assert.Equal((end, keys), Flush(own, database, database));
+        Assert.Equal((0, end == FlushEnd.Marked), (Size(own, database), own.IsBehind));
+        Assert.Equal(end == FlushEnd.Marked ? keys : 0, own.UserKeyCount);
+    }
+
+    [Theory]
+    [InlineData("{one slot}")]
+    [InlineData("")]
+    public void Each_time_entry_deletes_one_slice_and_keeps_new_keys(string tag)
+    {
+        for (int i = 0; i < 100; i++) store.Set(Key(1, $"{tag}{i}"), "old"u8);
+        store.Set(Key(10, $"{tag}other"), "v"u8);
+        Flush(store, 1, 1);
+        for (int i = 0; i < 100; i += 2) Assert.False(store.Set(Key(1, $"{tag}{i}"), "new"u8).Existed);
+        while (store.HasFlushedKeys)
+        {
+            Assert.Equal((50, 50), (Size(store, 1), Scan(store, 1).Length));
+            long before = store.UserKeyCount;
+            PassTime(store);
+            Assert.InRange(before - store.UserKeyCount, 0, AtOnce);
+        }
+
+        Assert.Equal((51, false), (store.KeyCount, store.IsBehind));
+        Assert.Equal("new"u8.ToArray(), store.Get(Key(1, $"{tag}98")));
+    }
+
+    [Fact]
+    public void A_flushed_key_sends_no_notification_even_if_its_time_comes_before_the_sweep()
+    {
+        Apply(store, (ShardSettings.None with { OptionEvents = AllEvents }).EncodeCommand());
+        for (int i = 0; i < 100; i++) store.Write(CommandKind.Set, Key(1, $"{i}"), "v"u8, new WriteOptions { TtlMilliseconds = 5 });
+        Flush(store, 1, 1);
+        store.Observe(this);
+        while (store.HasFlushedKeys) PassTime(store, 10);
+        Assert.Equal(Enumerable.Repeat(KeyChangeKind.Delete, 100), told);
+        Assert.Equal((0, 0), (store.ExpiredKeys, store.KeyCount));
+    }
+
+    /// <summary>The model is a store of level 9, where each flush deletes its keys at once.</summary>
+    [Fact]
+    public void Commands_see_the_same_as_after_a_flush_at_once_and_a_restored_replica_stays_equal()
+    {
+        using KeyValueStore model = new(), replica = new();
+        Apply(model, FeatureLevels.Encode(FeatureLevels.Ninth));
+        Apply(replica, FeatureLevels.Encode(FeatureLevels.Tenth));
+        var dice = new Random(1);
+        for (ulong time = 1; time < 4_000; time++)
+        {
+            int seed = dice.Next(), first = dice.Next(1, 4), last = dice.Next(first, 4), what = dice.Next(60);
+            string[] seen =
+            [
+                .. ((KeyValueStore[])[model, store, replica]).Select(one => what switch
+                {
+                    0 => $"{Flush(one, first, last, time).Keys}",
+                    < 8 => $"{PassTime(one, time).Status}",
+                    _ => Rehearse(one, time, keys => Change(keys, new Random(seed))),
+                }),
+            ];
+            Assert.Equal([seen[0], seen[0], seen[0]], seen);
+            Assert.Equal(store.Checksum, replica.Checksum);
+            if (time % 200 != 0) continue;
+            Store.Snapshots.SnapshotCapture capture = replica.BeginSnapshot();
+            replica.Restore(capture.Head, capture.Drain());
+            for (int database = 1; database < 4; database++) Assert.Equal(Scan(model, database), Scan(replica, database));
+        }
+
+        Flush(store, 1, 3, time: 4_000);
+        while (store.IsBehind) PassTime(store, 4_000);
+        Assert.All(Enumerable.Range(0, Slot.Count), slot => Assert.Equal(0, store.RecordCountOf(slot)));
+    }
+
+    [Fact]
+    public async Task A_backup_from_the_middle_of_a_sweep_has_only_the_new_keys()
+    {
+        for (int i = 0; i < 100; i++) store.Set(Key(1, $"{{{i % 3}}}{i}"), "v"u8);
+        Flush(store, 1, 1);
+        PassTime(store);
+        store.Set(Key(1, "{1}new"), "v"u8);
+        using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store));
+        Assert.Equal(["{1}new"], Scan(loaded, 1));
+        loaded.Set(Key(1, "{2}2"), "v"u8);
+        while (loaded.HasFlushedKeys) PassTime(loaded);
+        Assert.Equal((2, 2), (loaded.KeyCount, Size(loaded, 1)));
+    }
+
+    [Fact]
+    public void The_target_of_a_move_goes_on_with_the_sweep()
+    {
+        using var move = new MoveDriver();
+        foreach (KeyValueStore one in (KeyValueStore[])[move.Source, move.Target]) Apply(one, FeatureLevels.Encode(FeatureLevels.Tenth));
+        for (int i = 0; i < 100; i++) move.Source.Set(Moved(i), "old"u8);
+        ulong epoch = move.Source.SlotAt(MoveDriver.Number).Epoch;
+        Assert.True(move.Leave() && move.BeginImport(epoch + 1));
+        using SlotExport export = move.Source.BeginExport(MoveDriver.Number);
+        ulong chunk = move.Stream(export, epoch + 1, 1, 0);
+        Flush(move.Source, 1, 1);
+        PassTime(move.Source);
+        move.Source.Set(Moved(99), "new"u8);
+        Assert.True(move.Hand(epoch));
+        move.Stream(export, epoch + 1, 1, chunk);
+        Assert.True(move.TakeOver(epoch + 1));
+
+        Assert.Equal((false, 1), (move.Source.HasFlushedKeys, Size(move.Target, 1)));
+        Assert.Null(move.Target.Get(Moved(98)));
+        move.Target.Set(Moved(98), "new"u8);
+        while (move.Target.HasFlushedKeys) PassTime(move.Target);
+        Assert.Equal(2, move.Target.KeyCount);
+
+        static byte[] Moved(int number) => Databases.KeyOf(1, MoveDriver.Key(number)).ToArray();
+    }
+
+    private static byte[] Key(int database, string name) => Databases.KeyOf(database, Encoding.UTF8.GetBytes(name)).ToArray();
+
+    private static ApplyResult Apply(KeyValueStore store, byte[] entry) => store.Apply(store.AppliedIndex + 1, entry);
+
+    private static ApplyResult PassTime(KeyValueStore store, ulong time = 0) =>
+        Apply(store, time % 2 == 0 ? Command.EncodeTime(time, false) : EffectsEntry.EncodeEmpty(new Moment(time, 1)));
+
+    private static long Size(KeyValueStore store, int database) => store.Count(new CountQuery(database, SlotSet.All)).Keys;
+
+    private static string[] Scan(KeyValueStore store, int database)
+    {
+        List<string> names = [];
+        for (ScanPosition at = ScanPosition.Start; !at.IsEnd;)
+        {
+            ScanPage page = store.Scan(new ScanQuery(Databases.PrefixOf(database).ToArray(), at, Slot.Count - 1, 99, int.MaxValue, false));
+            names.AddRange(page.Keys.Select(static one => Encoding.UTF8.GetString(Databases.NameOf(one.Key.Span))));
+            at = page.Next;
+        }
+
+        return [.. names];
+    }
+
+    private static (FlushEnd End, long Keys) Flush(KeyValueStore store, int first, int last, ulong time = 0) => Rehearse(
+        store, time, keys => (keys.Flush(new DatabaseFlush(first, last, SlotSet.All), out _, out long count), count));
+
+    private static T Rehearse<T>(KeyValueStore store, ulong time, Func<Rehearsal, T> command)
+    {
+        var keys = new Rehearsal(store, 64 * 1024) { IsLong = true, FlushedAtOnce = AtOnce };
+        keys.Begin(new Moment(time, 1));
+        keys.BeginCommand(0, null);
+        T seen = command(keys);
+        Assert.Equal(CommandEnd.Done, keys.EndCommand(out _));
+        foreach (byte[] entry in keys.End()) Apply(store, entry);
+        return seen;
+    }
+
+    /// <summary>Changes a key. Returns all that it held before, and the size of its database afterwards.</summary>
+    private static string Change(Rehearsal keys, Random dice)
+    {
+        int database = dice.Next(1, 4);
+        byte[] key = Key(database, $"{{{dice.Next(3)}}}{dice.Next(8)}{new string('k', dice.Next(8) == 0 ? 3_000 : 0)}");
+        StoredKey found = keys.Find(key);
+        List<string> seen = [$"{found.Exists} {(found.Head is null ? found.Value.Length : -1)}"];
+        Collection? items = keys.Open(key, ValueKind.Set);
+        if (items is not null)
+            foreach (Item item in items.Read()) seen.Add($"{item.Key[0]}");
+
+        var expiry = new Expiry(ExpiryKind.After, 1_000_000);
+        switch (dice.Next(8))
+        {
+            case < 3: keys.Put(key, new byte[dice.Next(4_000)], dice.Next(2) == 0 ? expiry : Expiry.Never); break;
+            case 3: keys.Remove(key); break;
+            case 4: keys.SetExpiry(key, expiry); break;
+            case > 4 when items is not null:
+                for (int i = dice.Next(1, 30); i > 0; i--) items.Put([(byte)dice.Next(200)], new byte[100]);
+                items.Count = items.Items;
+                keys.Find(key); // stores the head
+                break;
+        }
+
+        return $"{string.Join(',', seen)} {keys.CountKeys(database)}";
+    }
+}
