@@ -43,6 +43,9 @@ internal sealed class AccessDocument
     /// <summary>A document without users.</summary>
     public static readonly AccessDocument Empty = new(new SortedDictionary<string, AccessUser>(StringComparer.Ordinal), 0);
 
+    /// <summary>Stores <see cref="PasswordRules"/> as a user that is off. So it is signed, and earlier versions copy it.</summary>
+    private const string PasswordEntry = "default (requirepass)"; // no user's name has a space
+
     private const string WrapperId = "rules";
     private const string WrapperPrefix = "level6$";
 
@@ -55,6 +58,9 @@ internal sealed class AccessDocument
 
     /// <summary>The users by their names, in the order of the names.</summary>
     public IReadOnlyDictionary<string, AccessUser> Users { get; }
+
+    /// <summary>The rules that forbid commands for the passwords of <c>--requirepass</c>; null if those may do everything.</summary>
+    public AclRules? PasswordRules { get; private init; }
 
     /// <summary>True if a user has ACL rules or passwords. The open user <c>default</c> of a lone node does not count.</summary>
     public bool HasAclUsers => Users.Any(static one => one.Value.NeedsSixthLevel && !IsOpenDefault(one));
@@ -81,8 +87,12 @@ internal sealed class AccessDocument
         var users = new SortedDictionary<string, AccessUser>((SortedDictionary<string, AccessUser>)Users, StringComparer.Ordinal);
         if (user is null) users.Remove(name);
         else users[name] = user;
-        return new AccessDocument(users, Number + 1);
+        return With(users, Number + 1, PasswordRules);
     }
+
+    /// <summary>Returns a document with other <see cref="PasswordRules"/>, or this one if it has them already.</summary>
+    public AccessDocument WithPasswordRules(AclRules rules) =>
+        rules.Text == (PasswordRules ?? AclRules.All).Text ? this : With(Users, Number + 1, rules.AllowsAll ? null : rules);
 
     /// <summary>
     /// Returns the document without all that lets a client in: the tokens, and the rights of <see cref="Anyone"/>. The number stays, so
@@ -96,11 +106,11 @@ internal sealed class AccessDocument
             if (name != Anyone) users[name] = user.Revoke();
         }
 
-        return new AccessDocument(users, Number);
+        return With(users, Number, PasswordRules);
     }
 
     /// <summary>Returns the same users with at least this number.</summary>
-    public AccessDocument WithLeastNumber(ulong number) => new((SortedDictionary<string, AccessUser>)Users, Math.Max(Number, number));
+    public AccessDocument WithLeastNumber(ulong number) => With(Users, Math.Max(Number, number), PasswordRules);
 
     /// <summary>Returns the digits of the pairs that signed a stored document, as it says itself. Empty if it is no document.</summary>
     public static IReadOnlyList<string> SignersOf(ReadOnlyMemory<byte> bytes) =>
@@ -142,6 +152,9 @@ internal sealed class AccessDocument
     public static bool Closes(ReadOnlyMemory<byte> bytes) => Parse(bytes, key: null, out _, out bool isUnsigned) is { } read
         && (read.HasAclUsers || (isUnsigned && !read.Users.All(IsOpenDefault)));
 
+    private static AccessDocument With(IReadOnlyDictionary<string, AccessUser> users, ulong number, AclRules? passwordRules) =>
+        new((SortedDictionary<string, AccessUser>)users, number) { PasswordRules = passwordRules };
+
     private static bool IsOpenDefault(KeyValuePair<string, AccessUser> user) =>
         user is { Key: Passwords.DefaultUser, Value: { IsOff: false, TakesAnyPassword: true, Rules.AllowsAll: true } };
 
@@ -159,7 +172,8 @@ internal sealed class AccessDocument
             (isSignedByAll, isUnsigned) = (key?.VerifyAll(signed, signature) is true, signature.Length == 0);
             var read = new SortedDictionary<string, AccessUser>(StringComparer.Ordinal);
             foreach (JsonProperty user in users.EnumerateObject()) read[user.Name] = Unwrap(ReadUser(user.Value));
-            return new AccessDocument(read, number);
+            read.Remove(PasswordEntry, out AccessUser? ofPassword);
+            return With(read, number, ofPassword?.Rules);
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
         {
@@ -178,7 +192,8 @@ internal sealed class AccessDocument
     private void WriteUsers(Utf8JsonWriter json)
     {
         json.WriteStartObject();
-        foreach ((string name, AccessUser user) in Users)
+        AccessDocument stored = PasswordRules is { } rules ? With(PasswordEntry, UserRules.New.WithRules(rules)) : this;
+        foreach ((string name, AccessUser user) in stored.Users)
         {
             json.WritePropertyName(name);
             WriteUser(json, user.NeedsSixthLevel ? Wrap(user) : user);

@@ -1,4 +1,6 @@
 using System.Net;
+using Gache.Commands.Acl;
+using Gache.Primitives.Keys;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Access;
@@ -51,6 +53,8 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
     public void Changed(Grant grant, string address, AccessDocument from, AccessDocument to)
     {
         string by = NameOf(grant);
+        (string had, string has) = ((from.PasswordRules ?? AclRules.All).Text, (to.PasswordRules ?? AclRules.All).Text);
+        if (had != has) LogChanged(log, by, address, Passwords.DefaultUser, had, has);
         foreach (string name in from.Users.Keys.Union(to.Users.Keys))
         {
             (AccessUser? last, AccessUser? next) = (from.Users.GetValueOrDefault(name), to.Users.GetValueOrDefault(name));

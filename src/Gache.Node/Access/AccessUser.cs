@@ -40,6 +40,9 @@ internal sealed record AccessUser
     public bool NeedsSixthLevel => Rules is not null || IsOff || TakesAnyPassword || Generation != 0
         || Tokens.Values.Any(static token => token.RedisHash is not null);
 
+    /// <summary>True for an administrator whom no rule restricts. That of <c>--requirepass</c> keeps its role beside rules.</summary>
+    public bool MayDoAll => Has(Rights.Admin) && Rules is not { AllowsAll: false };
+
     /// <summary>Returns the user with ACL rules in place of its rights. Only rules that allow everything give a role.</summary>
     public AccessUser WithRules(AclRules rules) =>
         this with { Rules = rules, Read = [], Write = [], Roles = rules.AllowsAll ? Rights.Admin : Rights.None };
@@ -69,7 +72,7 @@ internal sealed record AccessUser
     public bool Has(Rights roles) => (Roles & Rights.Admin) != 0 || (Roles & roles) == roles;
 
     /// <summary>Returns true if the user has all rights that another user has.</summary>
-    public bool MayAllOf(AccessUser other) => Has(Rights.Admin) || (Has(other.Roles) && (Rules, other.Rules) switch
+    public bool MayAllOf(AccessUser other) => MayDoAll || (Has(other.Roles) && (Rules, other.Rules) switch
     {
         (null, null) => other.Read.All(prefix => Covers(Read, prefix)) && other.Write.All(prefix => Covers(Write, prefix)),
         ({ } own, { } others) => own.Includes(others),

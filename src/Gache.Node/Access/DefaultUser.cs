@@ -1,3 +1,4 @@
+using Gache.Commands.Acl;
 using Gache.Primitives.Keys;
 
 namespace Gache.Node.Access;
@@ -20,11 +21,16 @@ internal static class DefaultUser
     /// <summary>Returns the user as it is in force at a node, for ACL LIST and as the start of a change.</summary>
     public static AccessUser Of(AccessDocument document, AccessKeeper keeper, Passwords? passwords)
     {
-        if (passwords is not null) return UserRules.DefaultOf(passwords);
+        if (passwords is not null) return UserRules.DefaultOf(passwords).WithRules(document.PasswordRules ?? AclRules.All);
         AccessUser stored = document.Users.GetValueOrDefault(Passwords.DefaultUser)
             ?? (keeper.IsDormant ? UserRules.OpenDefault : UserRules.New with { Generation = document.Number });
         return keeper.HasOpenDefault ? stored : stored with { TakesAnyPassword = false };
     }
+
+    /// <summary>Returns true if a user differs from that of <c>--requirepass</c> only in its commands, and can undo that.</summary>
+    public static bool OnlyLacksCommands(Passwords passwords, AccessUser wanted) =>
+        wanted.Rules is { } rules && rules.Commands.Allows(AclCommand.Find("acl|setuser"))
+        && FaultBeside(passwords, wanted.WithRules(rules.With("+@all").Next!)) is null;
 
     /// <summary>Returns why rules cannot stand beside <c>--requirepass</c>; null if they only say the same.</summary>
     public static string? FaultBeside(Passwords passwords, AccessUser wanted)

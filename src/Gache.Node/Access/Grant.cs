@@ -81,7 +81,7 @@ internal sealed class Grant
 
     /// <summary>The rights for a command that the leader checks. Read them after the permit, which ends if they shrink.</summary>
     public KeyRights KeyRights =>
-        User is var user && (IsOpen || user.Has(Rights.Admin)) ? KeyRights.All : user.Rules?.Rights ?? new(user.Read, user.Write);
+        User is var user && (IsOpen || user.MayDoAll) ? KeyRights.All : user.Rules?.Rights ?? new(user.Read, user.Write);
 
     /// <summary>The permit for all that the user may do now. It does not say whether that is enough for a request.</summary>
     public Permit Present => present;

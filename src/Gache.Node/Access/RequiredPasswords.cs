@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Gache.Commands.Acl;
 using Gache.Primitives.Keys;
 
 namespace Gache.Node.Access;
@@ -19,16 +20,18 @@ internal enum PasswordLine
     Removed,
 }
 
-/// <summary>The passwords of <c>--requirepass</c>, which may change while the node runs. One thread replaces them, and any reads.</summary>
+/// <summary>The passwords of <c>--requirepass</c>, which may change while the node runs. Any thread may read them.</summary>
 /// <remarks>Each password has its own grant, which ends when the password goes (P13). So has the line <c>nopass</c>.</remarks>
 internal sealed class RequiredPasswords
 {
+    private readonly Lock changing = new();
     private volatile State state;
     private long secondUses;
 
     /// <summary>Takes the passwords of the start.</summary>
     public RequiredPasswords(Passwords first)
     {
+        OfConnections = new Grant(Passwords.DefaultUser, Grant.OfPassword.Token, Grant.OfPassword.User, ends: null);
         state = new State(first, [], Anyone: null, Version: 0);
         Replace(first);
     }
@@ -40,7 +43,7 @@ internal sealed class RequiredPasswords
     public bool YieldsToRules { get; set; }
 
     /// <summary>The rights of Redis connections that have logged in. As in Redis, they outlive their password.</summary>
-    public Grant OfConnections { get; } = NewGrant(Passwords.DefaultUser, Grant.OfPassword.Token);
+    public Grant OfConnections { get; }
 
     /// <summary>The rights that those connections have after <see cref="Yield"/>; null before, or if <c>default</c> was off.</summary>
     public Grant? Successor { get; private set; }
@@ -73,6 +76,7 @@ internal sealed class RequiredPasswords
     /// <summary>Takes other passwords. A password that stays keeps its grant, also on another line.</summary>
     public void Replace(Passwords next)
     {
+        using Lock.Scope locked = changing.EnterScope();
         State last = state;
         (byte[] Digest, Grant Grant)[] logins =
         [
@@ -84,6 +88,17 @@ internal sealed class RequiredPasswords
         if (!next.IsOptional) last.Anyone?.End();
     }
 
+    /// <summary>Gives all logins the <see cref="AccessDocument.PasswordRules"/>. They keep their role, which the tools need.</summary>
+    public void Restrict(AclRules? rules)
+    {
+        using Lock.Scope locked = changing.EnterScope();
+        AccessUser user = rules is null ? Grant.OfPassword.User : Grant.OfPassword.User.WithRules(rules) with { Roles = Rights.Admin };
+        if (user.Rules?.Text == OfConnections.User.Rules?.Text) return;
+        OfConnections.Change(user);
+        state.Anyone?.Change(user);
+        foreach ((_, Grant login) in state.Logins) login.Change(user);
+    }
+
     /// <summary>Ends all logins with these passwords, because the stored user <c>default</c> takes their place.</summary>
     public void Yield(Grant? successor)
     {
@@ -92,7 +107,7 @@ internal sealed class RequiredPasswords
         OfConnections.End();
     }
 
-    private static Grant NewGrant(string name, string token) => new(name, token, Grant.OfPassword.User, ends: null);
+    private Grant NewGrant(string name, string token) => new(name, token, OfConnections.User, ends: null);
 
     private sealed record State(Passwords Passwords, (byte[] Digest, Grant Grant)[] Logins, Grant? Anyone, int Version);
 }

@@ -83,6 +83,7 @@ internal class NodeParts
             KnowsLevels = () => settings.ConfiguredUsers is not null || settings.Levels.AreKnown,
             IsBelowLevel = level => settings.ConfiguredUsers is null && settings.Levels.IsAnyBelow(level),
         };
+        keeper.Changed += () => settings.RequiredPasswords?.Restrict(keeper.Rules?.Document.PasswordRules);
         Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time) { IsProtected = settings.IsProtected };
         AccessLog = new AccessLog(log, settings.LoggedKeys, settings.Time);
         AllNodes.ReplyLaterTo(NodeQuestion.AwaitUsers, async revision =>

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
@@ -7,6 +8,7 @@ using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
+using Gache.Store.Commands;
 
 namespace Gache.Redis.Acl;
 
@@ -126,8 +128,15 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         (AccessUser? user, string? fault) = UserRules.Apply(present, rules, now, newUser);
         if (user is null) return (null, fault);
         if (isDefault && server.Logins.Required is { YieldsToRules: false } required)
-            return DefaultUser.FaultBeside(required.Current, user) is { } why ? (null, why) : (document, null);
+        {
+            // A node of an earlier version would not obey the rules. A file of users would lose them at the next start.
+            bool takesRules = configured is null && Keeper.KnowsLevels() && !Keeper.IsBelowLevel(FeatureLevels.Tenth);
+            string? why = DefaultUser.FaultBeside(required.Current, user);
+            bool isAccepted = why is null || (takesRules && DefaultUser.OnlyLacksCommands(required.Current, user));
+            return isAccepted ? (document.WithPasswordRules(user.Rules!), null) : (null, why);
+        }
 
+        if (isDefault) document = document.WithPasswordRules(AclRules.All); // the stored user takes the place of the password
         return isDefault && user.TakesAnyPassword && Keeper.HasKey ? (null, DefaultUser.NoPassWithKey) : (document.With(name, user), null);
     }
 

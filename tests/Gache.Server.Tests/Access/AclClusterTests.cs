@@ -35,6 +35,47 @@ public sealed class AclClusterTests
     }
 
     [Fact]
+    public async Task The_shared_password_can_lose_commands_but_not_its_role_or_the_way_back()
+    {
+        const string Kept = "-ERR the user 'default' has the password";
+        await using var nodes = new ServerGroup();
+        await nodes.StartTwoShardsAsync("--requirepass", "root", "--redis-mode", "standalone");
+        using RespClient app = await RespClient.OpenAsync(PortOf(nodes, 0)), blocked = await RespClient.OpenAsync(PortOf(nodes, 0));
+        Assert.Equal(["OK", "[]"], await app.AskLinesAsync("AUTH root", "KEYS *"));
+        await blocked.AskLineAsync("AUTH root");
+        Task<string> pop = blocked.AskLineAsync("BLPOP q 0");
+        await Polling.UntilAsync(async () => (await app.AskLineAsync("CLIENT LIST")).Contains("flags=b", StringComparison.Ordinal));
+        await PlayAsync(PortOf(nodes, 1), $"""
+            AUTH root => OK
+            ACL SETUSER default -keys -scan => OK
+            ACL SETUSER default -acl => {Kept}
+            ACL SETUSER default -@all +get => {Kept}
+            ACL SETUSER default -get resetchannels => {Kept}
+            ACL SETUSER default -get >other => {Kept}
+            ACL SETUSER default off => {Kept}
+            ACL SETUSER other on >p => OK
+            ACL USERS => ["default" "other"]
+            ACL DRYRUN default KEYS * => "User default has no permissions
+            """);
+
+        Assert.StartsWith("-NOPERM", await app.AskLineAsync("KEYS *"), StringComparison.Ordinal);
+        await PlayAsync(PortOf(nodes, 0), """
+            AUTH root => OK
+            EVAL return(redis.call('KEYS','*')) 0 => -NOPERM
+            RPUSH q job => :1
+            """);
+        Assert.Equal("""["q" "job"]""", await pop);
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", "root") } };
+        foreach ((string path, int status) in new[] { ("keys", 403), ("key/a", 404), ("top", 200), ("cluster", 200), ("access", 200) })
+        {
+            using HttpResponseMessage answer = await http.GetAsync($"http://{nodes.Api(0)}/{path}", TestContext.Current.CancellationToken);
+            Assert.Equal((path, status), (path, (int)answer.StatusCode));
+        }
+
+        Assert.Equal(["OK", "[]"], await app.AskLinesAsync("ACL SETUSER default +@all", "KEYS *"));
+    }
+
+    [Fact]
     public async Task Imported_users_keep_a_lone_node_closed_through_a_restore_and_a_new_key()
     {
         const string Holds = "GET a => -NOAUTH\nAUTH App p => OK\nGET a => nil\nGET b => -NOPERM";

@@ -109,6 +109,17 @@ public sealed partial class AclTests
         Assert.Contains("acl_access_denied_cmd:2", await client.AskLineAsync("INFO stats"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(Store.Commands.FeatureLevels.Ninth, "-ERR the user 'default' has the password", "[]")]
+    [InlineData(Store.Commands.FeatureLevels.Tenth, "OK", "-NOPERM")]
+    public async Task Rules_for_the_shared_password_need_level_10(uint level, string reply, string keys)
+    {
+        Assert.True(Passwords.TryParse("root", out Passwords? passwords, out _));
+        RealShard shard = await RealShard.StartAsync(level);
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { Passwords = passwords }, real: shard);
+        await PlayAsync(node.EndPoint.Port, $"AUTH root => OK\nACL SETUSER default -keys => {reply}\nKEYS * => {keys}");
+    }
+
     [Fact]
     public async Task Equal_passwords_keep_their_own_rights_and_need_a_name()
     {
@@ -117,7 +128,7 @@ public sealed partial class AclTests
             AUTH root => OK
             ACL SETUSER a on >same ~a +get => OK
             ACL SETUSER b on #{AccessRules.HashOf("same")} ~b +get => OK
-            ACL SETUSER default -flushall => -ERR the user 'default' has the password
+            ACL SETUSER default resetkeys ~a => -ERR the user 'default' has the password
             ACL SETUSER default nopass => -ERR the user 'default' has the password
             ACL SETUSER default on >root allkeys => OK
             ACL SETUSER anyone on allkeys +@all => -ERR gache reserves the user name 'anyone'
