@@ -45,12 +45,29 @@ public sealed partial class KeyValueStore
         }
     }
 
-    /// <summary>Marks each slot that has keys of the databases. A database that is marked already begins again.</summary>
+    /// <summary>Marks each slot that has keys of the databases.</summary>
     private void MarkFlush(DatabaseFlush flush, int sliceWork)
     {
         int[] databases = DatabasesWithRecords(flush);
+        var keys = new ReadOnlyMemory<byte>[MaxExpected];
         List<FlushedDatabase> flushed = [];
-        foreach (int slot in flush.Slots.Slots)
+        foreach (int[] slots in flush.Slots.Slots.Where(HasKeys).Chunk(MaxExpected))
+        {
+            for (int i = 0; i < slots.Length; i++) keys[i] = FlushMark.KeyIn(slots[i]);
+            Expect(keys.AsSpan(0, slots.Length), slots, areWritten: true);
+            foreach (int slot in slots) Mark(slot);
+        }
+
+        bool HasKeys(int slot)
+        {
+            foreach (int database in databases)
+                if (table.Reserved.KeysOf(database, slot) > 0) return true;
+
+            return false;
+        }
+
+        // Other databases keep their place in the slot's mark. The sweep of a database that is flushed again begins anew.
+        void Mark(int slot)
         {
             Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} flushes a slot that this shard does not serve");
             FlushMark? old = table.Flushed.MarkOf(slot);
@@ -59,11 +76,10 @@ public sealed partial class KeyValueStore
                 if (other.Database < flush.First || other.Database > flush.Last) flushed.Add(other);
 
             byte[] after = flushed.Count > 0 && flushed[0] == old!.Flushed[0] ? old.After : [];
-            int others = flushed.Count;
             foreach (int database in databases)
-                if (table.Reserved.KeysOf(database, slot) is > 0 and long keys) flushed.Add(new(database, Revision, keys));
+                if (table.Reserved.KeysOf(database, slot) is > 0 and long count) flushed.Add(new(database, Revision, count));
 
-            if (flushed.Count > others) PutMark(slot, new FlushMark(sliceWork, after, [.. flushed]));
+            PutMark(slot, new FlushMark(sliceWork, after, [.. flushed]));
         }
     }
 

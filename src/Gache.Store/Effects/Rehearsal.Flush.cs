@@ -7,7 +7,7 @@ namespace Gache.Store.Effects;
 /// <summary>A flush is the only effect that is not rehearsed. See DESIGN.md, "A flush".</summary>
 public sealed partial class Rehearsal
 {
-    /// <summary>Apply deletes this many flushed keys in about four milliseconds.</summary>
+    /// <summary>Apply deletes this many flushed keys in one or two milliseconds.</summary>
     public const int DefaultFlushedAtOnce = 4_096;
 
     /// <summary>Apply removes about this many records in a second, with the history of the changes.</summary>
