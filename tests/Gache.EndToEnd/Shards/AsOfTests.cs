@@ -35,6 +35,24 @@ public sealed class AsOfTests
     }
 
     [Fact]
+    public async Task A_large_flush_has_removed_all_keys_at_its_own_place_in_the_log()
+    {
+        await using Shard shard = await Shard.StartAsync(1, [.. Shard.Steady, "--redis-mode", "standalone"]);
+        using RespClient redis = await RespClient.OpenAsync(shard.First.Port);
+        string pairs = string.Join(' ', Enumerable.Range(0, 5_000).Select(static i => $"{i} v"));
+        Assert.Equal(["OK", "OK", "OK"], await redis.AskLinesAsync("SELECT 1", $"MSET {pairs}", "FLUSHDB"));
+        string line = await Wait.ForAsync("the node logs the place", () => Task.FromResult(
+            shard.First.Process.Log.Lines.FirstOrDefault(static one => one.Contains("--as-of", StringComparison.Ordinal))));
+        string[] place = line.Split("--as-of ")[1].Split(' ', '"')[0].Split(':');
+        long before = long.Parse(place[1], System.Globalization.CultureInfo.InvariantCulture);
+        foreach ((long index, string size) in ((long, string)[])[(before + 1, ":0"), (before, ":5000")])
+        {
+            await RunAsync(shard.Folder, 0, "import", "--as-of", $"{place[0]}:{index}", "--db", "1", "--at", shard.First.Api);
+            Assert.Equal(size, await redis.AskLineAsync("DBSIZE"));
+        }
+    }
+
+    [Fact]
     public async Task A_warning_names_each_shard_without_a_place()
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
