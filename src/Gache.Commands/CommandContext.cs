@@ -32,6 +32,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>The keys of the command's database.</summary>
     public DatabaseKeys Keys { get; set; } = new(stored, 0);
 
+    /// <summary>The application of that database, which also has the command's channels; 0 for ordinary users.</summary>
+    public int Application => Databases.ApplicationOf(Keys.Database);
+
     /// <summary>Takes the reply.</summary>
     public RespWriter Reply => reply;
 
@@ -62,8 +65,8 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Takes the work that a search leaves after its first slice; null if nobody would do it.</summary>
     public Indexes.PendingSearch? Search { get; init; }
 
-    /// <summary>Returns the text of INFO for a script.</summary>
-    public Func<RespArgs, string>? DescribeNode { get; init; }
+    /// <summary>Returns the text of INFO for a script of an <see cref="Application"/>.</summary>
+    public Func<RespArgs, int, string>? DescribeNode { get; init; }
 
     /// <summary>The commands that have another name or none; null if all have their own.</summary>
     public RenamedCommands? Renamed { get; init; }

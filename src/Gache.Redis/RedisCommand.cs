@@ -32,6 +32,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>True if ACL rules do not apply. In Redis they belong to a server, and not to its Sentinels.</summary>
     public bool IgnoresRules { get; init; }
 
+    /// <summary>True if applications may send all its subcommands. See <see cref="Acl.ApplicationCommands"/>.</summary>
+    public bool IsForApplications { get; init; }
+
     /// <summary>The subcommands that are for operators, if not all are.</summary>
     public string[] AdminSubcommands { get; init; } = [];
 

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Redis.Acl;
 using Gache.Redis.Admin;
 using Gache.Redis.Cluster;
 using Gache.Redis.Connections;
@@ -24,6 +25,7 @@ internal static class RedisCommands
             .Concat(ServerCommands.All)
             .Concat(Dumps.SyncCommands.All)
             .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i })
+            .Select(ApplicationCommands.Mark)
             .Select(LocalPubSub.AddTo),
     ];
 

@@ -64,7 +64,7 @@ internal sealed class RedisHost : IDisposable
             new Outage(node, settings.CloseClientsAfter, node.Router.Time))
     {
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
-        node.Commands.DescribeNode = args => InfoText.WriteForScript(this, args);
+        node.Commands.DescribeNode = (args, application) => InfoText.WriteForScript(this, args, application);
         AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position => Monitor.Read(position.Span, Router.Time));
         RedisSampling.Attach(node.Top, this);
     }

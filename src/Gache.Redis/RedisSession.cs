@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
+using Gache.Node.Applications;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -19,6 +20,7 @@ using Gache.Redis.Transactions;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Store;
 using Gache.Store.Admission;
 
 namespace Gache.Redis;
@@ -101,14 +103,21 @@ internal sealed class RedisSession : IDisposable
     /// <summary>The memory of replies, until the client has read them (P10).</summary>
     public BudgetShare ReplyMemory { get; }
 
-    /// <summary>The database that SELECT has chosen.</summary>
-    public int Database { get; set; }
+    /// <inheritdoc cref="RedisLogin.Application"/>
+    public int Application => login.Application;
+
+    /// <summary>The counters of that application; null for a user.</summary>
+    public ApplicationCounters? Usage { get; private set; }
+
+    /// <summary>The database that SELECT has chosen. It is always one of the login's application, whatever is set (P13).</summary>
+    public int Database { get => Databases.Of(Application, field); set => field = Databases.NumberOf(value); }
 
     /// <summary>True after READONLY.</summary>
     public bool IsReadOnly { get; set; }
 
     /// <summary>True if this client sees the node as <c>--redis-mode standalone</c> shows it (CLIENT STANDALONE).</summary>
-    public bool IsStandalone { get; set; }
+    /// <remarks>An application always does. Its clients cannot compute the slots of its keys.</remarks>
+    public bool IsStandalone { get => field || Application != 0; set; }
 
     /// <summary>True if this client surely is in cluster mode: it sees a cluster, and gets MOVED.</summary>
     /// <remarks>It asks each master and adds the answers up, so this node speaks only for itself and its shard.</remarks>
@@ -228,6 +237,7 @@ internal sealed class RedisSession : IDisposable
         IsStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
         if (outcome.Error?.Kind == ErrorKind.NoReplyMemory) host.FreeReplyMemory(); // so that the client's next try succeeds
         if (outcome.Error is not null && login.HasLostUser) IsEnding = true;
+        Usage?.CountCall(RunMicroseconds, isRefused: outcome.Error is { Code: "OOM" or "NOPERM" });
         host.Ended(this, command, args, outcome, microseconds);
         Ended?.Invoke(outcome.Kind);
         RunMicroseconds = 0;
@@ -387,10 +397,24 @@ internal sealed class RedisSession : IDisposable
         Watch.Clear();
     }
 
+    /// <summary>Call this after each login and logout. A client that changes its application keeps nothing of the last one (P13).</summary>
+    public void FollowLogin()
+    {
+        ApplicationCounters? next = Application == 0 ? null : host.Node.Usage.CountersOf(Application);
+        if (next == Usage) return;
+        Usage?.CountConnection(-1);
+        (Usage = next)?.CountConnection(1);
+        Monitor = null;
+        tracking?.TurnOff();
+        EndTransaction();
+        EndSubscriptions();
+    }
+
     /// <summary>Resets the session to its initial state (RESET).</summary>
     public void Reset()
     {
         login.LogOut();
+        FollowLogin();
         tracking?.TurnOff();
         (IsReadOnly, IsStandalone, reply.IsVersion3, Database) = (false, false, false, 0);
         EndTransaction();
@@ -409,6 +433,8 @@ internal sealed class RedisSession : IDisposable
         run?.Dispose(); // the connection has ended in the middle
         EndTransaction();
         EndSubscriptions();
+        Usage?.CountConnection(-1);
+        Usage = null;
         Watch.Dispose();
         ReplyMemory.Dispose();
     }

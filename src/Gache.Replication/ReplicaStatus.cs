@@ -253,6 +253,9 @@ public sealed record ReplicaStatus
     /// <summary>The sizes of the databases that have keys.</summary>
     public IReadOnlyList<Store.Scans.DatabaseSize> Databases { get; init; } = [];
 
+    /// <summary>The sizes of the applications that have keys, by their ids.</summary>
+    public IReadOnlyDictionary<int, Store.Scans.ApplicationSize> Applications { get; init; } = Store.Scans.ApplicationSize.None;
+
     /// <summary>The feature level of the shard, as far as this replica has applied its log. It says which commands may be used.</summary>
     public uint FeatureLevel { get; init; }
 

@@ -48,6 +48,7 @@ internal sealed class StatusSource(
     private (long ExpiredKeys, long PeakBytes) totals;
     private (ulong Revision, long Keys, long ExpiringKeys, long Bytes, uint Level) figures;
     private IReadOnlyList<DatabaseSize> databases = [];
+    private IReadOnlyDictionary<int, ApplicationSize> applications = ApplicationSize.None;
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
     private (Alarm? Alarm, string Prefixes) backlog = (null, "");
@@ -84,7 +85,7 @@ internal sealed class StatusSource(
             backlog = (space.Backlog.Alarm, IsMemoryLow(store.Bytes, SpaceOfShard) ? space.Backlog.DescribePrefixes() : "");
             indexSpace = (space.Indexes.Alarm, Math.Min(space.Indexes.LimitBytes, space.MemoryBoundBytes));
             overflow = (store.Cold.ListedBytes, store.Cold.Bytes, store.Cold.BlockingReads);
-            databases = store.DatabaseSizes();
+            (databases, applications) = (store.DatabaseSizes(), store.ApplicationSizes());
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
         else
@@ -139,6 +140,7 @@ internal sealed class StatusSource(
             KeyCount = figures.Keys,
             ExpiringKeyCount = figures.ExpiringKeys,
             Databases = databases,
+            Applications = applications,
             FeatureLevel = figures.Level,
             IsSilent = members.Own.IsMute || core.Conflict is not null,
             Conflict = members.Own.Conflict,

@@ -6,7 +6,9 @@ namespace Gache.Store;
 /// <summary>Keyspace notifications of the changes that apply decides by itself. A rehearsal puts its own among its effects.</summary>
 public sealed partial class KeyValueStore
 {
-    /// <summary>The keyspace notifications that this shard publishes. It is replicated state, because each takes a revision.</summary>
+    private KeyEvents ordinaryEvents;
+
+    /// <summary>The keyspace notifications that this shard publishes for any key. Each takes a revision, so this is replicated.</summary>
     public KeyEvents Events { get; private set; }
 
     /// <summary>Changes up to this revision may be from below feature level 4, where a shard publishes no notifications.</summary>
@@ -17,6 +19,11 @@ public sealed partial class KeyValueStore
         private set => Volatile.Write(ref field, value);
     } = ulong.MaxValue;
 
+    /// <summary>Returns the notifications that this shard publishes for a key. Each application has its own.</summary>
+    internal KeyEvents EventsOf(ReadOnlySpan<byte> key) => Databases.ApplicationOf(key) is var application and not 0
+        ? Applications.Find(application)?.Events is { } own && own.AreOn() ? own : KeyEvents.None
+        : ordinaryEvents;
+
     private void NoteLevel()
     {
         if (FeatureLevel >= FeatureLevels.Fourth) LastRevisionWithoutEvents = Math.Min(LastRevisionWithoutEvents, Revision);
@@ -25,8 +32,8 @@ public sealed partial class KeyValueStore
     /// <summary>Publishes an event if its class is on. That raises <see cref="Revision"/>, so call it after the change is told.</summary>
     private void Notify(KeyEvents kind, ReadOnlySpan<byte> name, int slot, ReadOnlySpan<byte> key)
     {
-        if ((Events & kind) == 0 || Databases.Of(key) == Databases.None) return;
-        Publish(slot, EventTopic.Write(Events, name, stackalloc byte[EventTopic.MaxBytes]), key);
+        KeyEvents wanted = (Events & kind) == 0 ? KeyEvents.None : EventsOf(key);
+        if ((wanted & kind) != 0) Publish(slot, EventTopic.Write(wanted, name, stackalloc byte[EventTopic.MaxBytes]), key);
     }
 
     private void NotifyOfString(ReadOnlySpan<byte> name, int slot, ReadOnlySpan<byte> key, bool existed, bool setsTtl)

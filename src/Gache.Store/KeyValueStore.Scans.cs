@@ -169,6 +169,11 @@ public sealed partial class KeyValueStore
     /// <summary>Returns the number of keys in a database above 0.</summary>
     private long KeyCountIn(int database) => table.Reserved.KeysOf(database) - table.Flushed.KeysOf(database);
 
+    /// <summary>Returns the sizes of the applications that have keys, by their ids.</summary>
+    public IReadOnlyDictionary<int, ApplicationSize> ApplicationSizes() => table.Applications.Ids.Any()
+        ? table.Applications.Ids.ToDictionary(static id => id, id => new ApplicationSize(table.Applications.Of(id), DatabaseSizes(id)))
+        : ApplicationSize.None;
+
     private bool MayScan(int slot, SlotSet? without) =>
         (ownership.IsServed(slot) && without?.Contains(slot) is not true) || Planted.Is(PlantedFault.ScanOfForeignSlots);
 

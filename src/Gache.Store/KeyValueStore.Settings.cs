@@ -14,6 +14,9 @@ public sealed partial class KeyValueStore
     /// <summary>The settings. They belong to no slot, so they do not move.</summary>
     public ShardSettings Settings { get; private set; } = ShardSettings.None;
 
+    /// <summary>The options of the applications, from <see cref="Settings"/>.</summary>
+    public ApplicationTable Applications { get; private set; } = ApplicationTable.None;
+
     private UInt128 ChecksumOfSettings => encodedSettings.IsEmpty ? UInt128.Zero : XxHash128.HashToUInt128(encodedSettings.Span);
 
     private ApplyResult ApplySettings(in CommandView view)
@@ -31,7 +34,9 @@ public sealed partial class KeyValueStore
 
     private void UseSettings(ShardSettings next)
     {
-        (Settings, Events, encodedSettings) = (next, next.Events, ShardSettings.None.Includes(next) ? default : next.Encode());
+        (Settings, encodedSettings) = (next, ShardSettings.None.Includes(next) ? default : next.Encode());
+        (Applications, ordinaryEvents) = (Applications.After(next.Cluster), next.Events);
+        Events = ordinaryEvents | Applications.AllEvents;
         FollowOverflow(FeatureLevel, next.Cluster);
     }
 }

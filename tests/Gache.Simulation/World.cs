@@ -122,6 +122,9 @@ public sealed class World
     /// <inheritdoc cref="WorldOptions.HasLargeFlushes"/>
     internal bool HasLargeFlushes => options.HasLargeFlushes;
 
+    /// <inheritdoc cref="WorldOptions.HasApplications"/>
+    internal bool HasApplications => options.HasApplications;
+
     /// <inheritdoc cref="WorldOptions.HasTinyTurns"/>
     internal bool HasTinyTurns => options.HasTinyTurns;
 

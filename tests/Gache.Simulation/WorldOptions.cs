@@ -84,6 +84,9 @@ public sealed record WorldOptions
     /// <summary>True if clients use a database whose flushes take many entries. It excludes <see cref="Features.Commands"/>.</summary>
     internal bool HasLargeFlushes { get; init; }
 
+    /// <summary>True if an operator adds and removes applications, whose clients use the same names. It needs a password.</summary>
+    internal bool HasApplications { get; init; }
+
     /// <summary>True if the nodes' gates let only a few Redis commands pass at once. Some clients then send floods of pipelines.</summary>
     public bool HasTinyTurns { get; init; }
 

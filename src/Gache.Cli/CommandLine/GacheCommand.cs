@@ -74,6 +74,7 @@ internal static class GacheCommand
             TopCommand.Create(terminal, clock),
             KeyCommand.Create(terminal),
             AccessCommand.Create(terminal, clock),
+            AppCommand.Create(terminal, clock),
             PlaygroundCommand.Create(terminal),
             RedisServerProgram.Describe(),
             BenchProgram.Describe(),

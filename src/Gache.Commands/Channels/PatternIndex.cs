@@ -5,7 +5,7 @@ namespace Gache.Commands.Channels;
 /// <summary>Maps patterns to values, and finds the patterns that a channel must be compared with. The caller must lock it.</summary>
 /// <remarks>
 /// It is a radix tree of the patterns' literal prefixes. A channel can match only the patterns on one path from the root. So the cost
-/// of a message is the weight of that path, however many other patterns exist.
+/// of a message is the weight of that path, however many other patterns exist. Each application has a tree of its own (P13).
 /// </remarks>
 /// <typeparam name="T">The value of a pattern.</typeparam>
 public sealed class PatternIndex<T>
@@ -13,20 +13,17 @@ public sealed class PatternIndex<T>
     private const int WeightOfPattern = 32;
     private const int WeightOfBacktracking = 64; // for each byte of a pattern that goes on after a star
 
-    private readonly Node root = new([], parent: null);
+    private readonly Dictionary<int, Node> roots = []; // by application; only those with patterns
 
     /// <summary>The number of patterns.</summary>
     public int Count { get; private set; }
-
-    /// <summary>The highest cost that the patterns can have for one channel. A pattern weighs more if it is long, or backtracks.</summary>
-    public long HeaviestPath => root.HeaviestPath;
 
     /// <summary>The values of all patterns.</summary>
     public IEnumerable<T> Values
     {
         get
         {
-            for (Stack<Node> open = new([root]); open.TryPop(out Node? node);)
+            for (Stack<Node> open = new(roots.Values); open.TryPop(out Node? node);)
             {
                 foreach (Node child in node.Children) open.Push(child);
                 if (node.Patterns is null) continue;
@@ -35,13 +32,20 @@ public sealed class PatternIndex<T>
         }
     }
 
+    /// <summary>Returns the number of an application's patterns.</summary>
+    public int CountOf(int application) => roots.GetValueOrDefault(application)?.Count ?? 0;
+
+    /// <summary>Returns the highest cost of an application's patterns for one channel. Long or backtracking ones weigh more.</summary>
+    public long HeaviestPathOf(int application) => roots.GetValueOrDefault(application)?.HeaviestPath ?? 0;
+
     /// <summary>Returns the value of a pattern's topic; the default if it is missing.</summary>
-    public T? Find(byte[] topic) => Descend(topic, out _).Patterns is { } patterns ? patterns.GetValueOrDefault(topic) : default;
+    public T? Find(byte[] topic) => Descend(topic, out _)?.Patterns is { } patterns ? patterns.GetValueOrDefault(topic) : default;
 
     /// <summary>Adds a pattern's topic, or replaces its value. Do not change the array after this call.</summary>
     public void Set(byte[] topic, T value)
     {
-        Node node = Descend(topic, out ReadOnlySpan<byte> rest);
+        if (!roots.ContainsKey(Topics.ApplicationOf(topic))) roots.Add(Topics.ApplicationOf(topic), new Node([], parent: null));
+        Node node = Descend(topic, out ReadOnlySpan<byte> rest)!;
         if (node.ChildAt(rest) is { } diverging)
         {
             node = diverging.SplitAfter(rest.CommonPrefixLength(diverging.Label));
@@ -57,16 +61,19 @@ public sealed class PatternIndex<T>
     /// <summary>Removes a pattern's topic, if it is there.</summary>
     public void Remove(byte[] topic)
     {
-        Node node = Descend(topic, out _);
-        if (node.Patterns?.RemoveAndShrink(topic) is not true) return;
+        Node? node = Descend(topic, out _);
+        if (node?.Patterns?.RemoveAndShrink(topic) is not true) return;
         Weigh(node, topic, change: -1);
         if (node.Patterns.Count == 0) node.Patterns = null;
         for (; node is { Patterns: null, Children.Length: < 2, Parent: { } parent }; node = parent) node.Dissolve();
+        if (CountOf(Topics.ApplicationOf(topic)) == 0) roots.Remove(Topics.ApplicationOf(topic));
     }
 
-    /// <summary>Adds the patterns whose literal prefix a channel's name has to a list. No other pattern can match it.</summary>
-    public void FindCandidates(ReadOnlySpan<byte> channel, ICollection<KeyValuePair<byte[], T>> found)
+    /// <summary>Adds the patterns whose literal prefix the name of a channel's topic has to a list. No other pattern can match.</summary>
+    public void FindCandidates(ReadOnlySpan<byte> topic, ICollection<KeyValuePair<byte[], T>> found)
     {
+        ReadOnlySpan<byte> channel = Topics.NameOf(topic);
+        Node? root = roots.GetValueOrDefault(Topics.ApplicationOf(topic));
         for (Node? node = root; node is not null && channel.StartsWith(node.Label); node = node.ChildAt(channel))
         {
             channel = channel[node.Label.Length..];
@@ -76,11 +83,11 @@ public sealed class PatternIndex<T>
     }
 
     /// <summary>Returns the deepest node on the path of a pattern's literal prefix, and the part of that prefix below it.</summary>
-    private Node Descend(byte[] topic, out ReadOnlySpan<byte> rest)
+    private Node? Descend(byte[] topic, out ReadOnlySpan<byte> rest)
     {
-        Node node = root;
+        Node? node = roots.GetValueOrDefault(Topics.ApplicationOf(topic));
         rest = Glob.BeginningOf(Topics.NameOf(topic));
-        while (node.ChildAt(rest) is { } child && rest.StartsWith(child.Label))
+        while (node?.ChildAt(rest) is { } child && rest.StartsWith(child.Label))
         {
             node = child;
             rest = rest[child.Label.Length..];
@@ -93,6 +100,7 @@ public sealed class PatternIndex<T>
     {
         bool backtracks = topic.AsSpan().TrimEnd((byte)'*').Contains((byte)'*');
         Count += change;
+        roots[Topics.ApplicationOf(topic)].Count += change;
         changed.Weight += change * (WeightOfPattern + (topic.Length * (backtracks ? WeightOfBacktracking : 1)));
         for (Node? node = changed; node is not null; node = node.Parent)
         {
@@ -117,6 +125,9 @@ public sealed class PatternIndex<T>
 
         /// <summary>The patterns with exactly this prefix; null for none.</summary>
         public Dictionary<byte[], T>? Patterns { get; set; }
+
+        /// <summary>The number of patterns in the whole tree. Only a root has it.</summary>
+        public int Count { get; set; }
 
         /// <summary>The weight of these patterns.</summary>
         public long Weight { get; set; }

@@ -17,13 +17,10 @@ public sealed class SubscriberCounts
     /// <summary>Counts that stay empty, for commands that run where no channel exists.</summary>
     internal static SubscriberCounts None { get; } = new();
 
-    /// <summary>The number of different patterns.</summary>
-    internal int Patterns
+    /// <summary>Returns the number of different patterns of an application.</summary>
+    internal int PatternsOf(int application)
     {
-        get
-        {
-            lock (gate) return patterns.Count;
-        }
+        lock (gate) return patterns.CountOf(application);
     }
 
     /// <summary>Adds subscribers to a topic, or removes some.</summary>
@@ -59,7 +56,7 @@ public sealed class SubscriberCounts
             long count = channels.GetValueOrDefault(topic);
             if (Topics.KindOf(topic) == TopicKind.Shard) return count;
             candidates.Clear();
-            patterns.FindCandidates(Topics.NameOf(topic), candidates);
+            patterns.FindCandidates(topic, candidates);
             foreach ((byte[] pattern, long subscribers) in candidates)
                 if (Glob.IsMatch(Topics.NameOf(pattern), Topics.NameOf(topic), keys)) count += subscribers;
 
@@ -67,13 +64,14 @@ public sealed class SubscriberCounts
         }
     }
 
-    /// <summary>Returns the topics of all channels of a kind that have subscribers. The running command pays for them.</summary>
-    internal byte[][] List(TopicKind kind, Keyspace keys)
+    /// <summary>Returns the topics of an application's channels of a kind that have subscribers. The running command pays.</summary>
+    internal byte[][] List(TopicKind kind, int application, Keyspace keys)
     {
         lock (gate)
         {
             keys.Spend((long)channels.Count * WorkOfTopic);
-            return keys.IsRefused ? [] : [.. channels.Keys.Where(topic => Topics.KindOf(topic) == kind)];
+            if (keys.IsRefused) return [];
+            return [.. channels.Keys.Where(topic => Topics.KindOf(topic) == kind && Topics.ApplicationOf(topic) == application)];
         }
     }
 }

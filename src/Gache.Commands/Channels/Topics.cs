@@ -19,25 +19,47 @@ public enum TopicKind : byte
 }
 
 /// <summary>Makes and reads topics. A topic is a channel or a pattern, after one byte for its <see cref="TopicKind"/>.</summary>
+/// <remarks>
+/// For the topic of an application, that byte has its top bit set, and the application's id follows in three bytes. Released versions
+/// deliver no message of such a kind.
+/// </remarks>
 public static class Topics
 {
     /// <summary>The longest name of a channel or a pattern, in bytes.</summary>
     public const int MaxNameBytes = StoreLimits.MaxTopicBytes - 1;
 
+    private const byte ApplicationBit = 0x80;
+    private const int IdBytes = 3;
     private const int BytesOfIndexedPattern = 384;
     private const int KeptCapacity = 16;
 
-    /// <summary>The error for a longer name.</summary>
-    public static readonly RespError TooLong = new(ErrorKind.NameLength, $"ERR a channel has at most {MaxNameBytes} bytes");
+    /// <summary>Returns the error for a name that is too long; else null. The id of an application counts.</summary>
+    public static RespError? ErrorOfName(ReadOnlySpan<byte> name, int application) =>
+        MaxNameBytes - (application == 0 ? 0 : IdBytes) is var most && name.Length > most
+            ? new(ErrorKind.NameLength, $"ERR a channel has at most {most} bytes")
+            : null;
 
     /// <summary>Returns the topic of a name.</summary>
-    public static byte[] Of(TopicKind kind, ReadOnlySpan<byte> name) => [(byte)kind, .. name];
+    /// <param name="kind">The kind.</param>
+    /// <param name="name">The channel or the pattern.</param>
+    /// <param name="application">The application that has it; 0 for ordinary users.</param>
+    public static byte[] Of(TopicKind kind, ReadOnlySpan<byte> name, int application = 0) => application == 0
+        ? [(byte)kind, .. name]
+        : [(byte)((byte)kind | ApplicationBit), (byte)(application >> 16), (byte)(application >> 8), (byte)application, .. name];
+
+    /// <summary>Returns true if some bytes from another node are a topic.</summary>
+    public static bool IsValid(ReadOnlySpan<byte> topic) => topic.Length is > 0 and <= StoreLimits.MaxTopicBytes
+        && Enum.IsDefined(KindOf(topic)) && (topic[0] < ApplicationBit || topic.Length > IdBytes);
+
+    /// <summary>Returns the application that has a topic; 0 for ordinary users.</summary>
+    public static int ApplicationOf(ReadOnlySpan<byte> topic) =>
+        topic[0] < ApplicationBit ? 0 : (topic[1] << 16) | (topic[2] << 8) | topic[3];
 
     /// <summary>Returns the kind of a topic.</summary>
-    public static TopicKind KindOf(ReadOnlySpan<byte> topic) => (TopicKind)topic[0];
+    public static TopicKind KindOf(ReadOnlySpan<byte> topic) => (TopicKind)(topic[0] & ~ApplicationBit);
 
     /// <summary>Returns the name of a topic.</summary>
-    public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> topic) => topic[1..];
+    public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> topic) => topic[(topic[0] < ApplicationBit ? 1 : 1 + IdBytes)..];
 
     /// <summary>Returns the memory that a topic takes in a <see cref="PatternIndex{T}"/>, in bytes; 0 for a channel.</summary>
     public static int IndexBytesOf(ReadOnlySpan<byte> topic) =>

@@ -47,7 +47,7 @@ public static class CallableCommands
     private static void Describe(CommandContext context, in RespArgs args)
     {
         context.Stored.Spend(WorkOfInfo + ((long)args.Count * WorkOfSection));
-        if (!context.Stored.IsRefused) context.Reply.Bulk(context.DescribeNode?.Invoke(args) ?? "");
+        if (!context.Stored.IsRefused) context.Reply.Bulk(context.DescribeNode?.Invoke(args, context.Application) ?? "");
     }
 
     private static void Select(CommandContext context, in RespArgs args)

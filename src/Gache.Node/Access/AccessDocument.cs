@@ -48,8 +48,18 @@ internal sealed class AccessDocument
 
     private const string WrapperId = "rules";
     private const string WrapperPrefix = "level6$";
+    private const string ApplicationPrefix = "level10$";
+
+    private readonly SortedDictionary<int, Application> applications = [];
 
     private AccessDocument(SortedDictionary<string, AccessUser> users, ulong number) => (Users, Number) = (users, number);
+
+    private AccessDocument(SortedDictionary<string, AccessUser> users, ulong number, IEnumerable<Application> all, int lastId)
+        : this(users, number)
+    {
+        foreach (Application one in all) applications[one.Id] = one;
+        LastApplicationId = Math.Max(lastId, applications.Keys.LastOrDefault());
+    }
 
     /// <summary>
     /// Rises with each change. So a node that sees two documents knows which one is newer, even if a shard was lost in between.
@@ -62,6 +72,12 @@ internal sealed class AccessDocument
     /// <summary>The rules that forbid commands for the passwords of <c>--requirepass</c>; null if those may do everything.</summary>
     public AclRules? PasswordRules { get; private init; }
 
+    /// <summary>The applications, in the order of their ids. They are no users, and no list of users has them.</summary>
+    public IReadOnlyCollection<Application> Applications => applications.Values;
+
+    /// <summary>The highest id that an application has ever had; 0 if there never was one.</summary>
+    public int LastApplicationId { get; }
+
     /// <summary>True if a user has ACL rules or passwords. The open user <c>default</c> of a lone node does not count.</summary>
     public bool HasAclUsers => Users.Any(static one => one.Value.NeedsSixthLevel && !IsOpenDefault(one));
 
@@ -70,6 +86,8 @@ internal sealed class AccessDocument
 
     /// <summary>True if a version before feature level 9 would lose some rules in that way.</summary>
     public bool NeedsNinthLevel => Users.Values.Any(static user => user.Rules is { Commands.NeedsNinthLevel: true });
+
+    private SortedDictionary<string, AccessUser> SortedUsers => (SortedDictionary<string, AccessUser>)Users;
 
     /// <summary>Returns true if a user may have this name.</summary>
     public static bool IsName(string name) =>
@@ -84,7 +102,7 @@ internal sealed class AccessDocument
     /// <param name="user">The user, or null to remove it.</param>
     public AccessDocument With(string name, AccessUser? user)
     {
-        var users = new SortedDictionary<string, AccessUser>((SortedDictionary<string, AccessUser>)Users, StringComparer.Ordinal);
+        var users = new SortedDictionary<string, AccessUser>(SortedUsers, StringComparer.Ordinal);
         if (user is null) users.Remove(name);
         else users[name] = user;
         return With(users, Number + 1, PasswordRules);
@@ -93,6 +111,18 @@ internal sealed class AccessDocument
     /// <summary>Returns a document with other <see cref="PasswordRules"/>, or this one if it has them already.</summary>
     public AccessDocument WithPasswordRules(AclRules rules) =>
         rules.Text == (PasswordRules ?? AclRules.All).Text ? this : With(Users, Number + 1, rules.AllowsAll ? null : rules);
+
+    /// <summary>Returns a document in which one application is replaced or added.</summary>
+    public AccessDocument With(Application application) => With([.. Applications, application], Number + 1);
+
+    /// <summary>Returns a document without an application. Its id stays used.</summary>
+    public AccessDocument WithoutApplication(int id) => With(Applications.Where(one => one.Id != id), Number + 1);
+
+    /// <summary>Returns the application with an id, or null.</summary>
+    public Application? FindApplication(int id) => applications.GetValueOrDefault(id);
+
+    /// <summary>Returns the application with a name, or null.</summary>
+    public Application? FindApplication(string name) => Applications.FirstOrDefault(one => one.Name == name);
 
     /// <summary>
     /// Returns the document without all that lets a client in: the tokens, and the rights of <see cref="Anyone"/>. The number stays, so
@@ -106,7 +136,7 @@ internal sealed class AccessDocument
             if (name != Anyone) users[name] = user.Revoke();
         }
 
-        return With(users, Number, PasswordRules);
+        return With(users, Number, PasswordRules).With(Applications.Select(static one => one with { PasswordHashes = [] }), Number);
     }
 
     /// <summary>Returns the same users with at least this number.</summary>
@@ -150,10 +180,13 @@ internal sealed class AccessDocument
     /// <summary>Returns true if a node that cannot use this document must admit nobody, in place of everybody.</summary>
     /// <remarks>It checks no signature. A document of a released version never closes, so that a cluster can give up its key.</remarks>
     public static bool Closes(ReadOnlyMemory<byte> bytes) => Parse(bytes, key: null, out _, out bool isUnsigned) is { } read
-        && (read.HasAclUsers || (isUnsigned && !read.Users.All(IsOpenDefault)));
+        && (read.HasAclUsers || read.Applications.Count > 0 || (isUnsigned && !read.Users.All(IsOpenDefault)));
 
-    private static AccessDocument With(IReadOnlyDictionary<string, AccessUser> users, ulong number, AclRules? passwordRules) =>
-        new((SortedDictionary<string, AccessUser>)users, number) { PasswordRules = passwordRules };
+    private AccessDocument With(IReadOnlyDictionary<string, AccessUser> users, ulong number, AclRules? passwordRules) =>
+        new((SortedDictionary<string, AccessUser>)users, number, Applications, LastApplicationId) { PasswordRules = passwordRules };
+
+    private AccessDocument With(IEnumerable<Application> all, ulong number) =>
+        new(SortedUsers, number, all, LastApplicationId) { PasswordRules = PasswordRules };
 
     private static bool IsOpenDefault(KeyValuePair<string, AccessUser> user) =>
         user is { Key: Passwords.DefaultUser, Value: { IsOff: false, TakesAnyPassword: true, Rules.AllowsAll: true } };
@@ -171,9 +204,17 @@ internal sealed class AccessDocument
             if (key?.Verify(signed, signature) is false) return null;
             (isSignedByAll, isUnsigned) = (key?.VerifyAll(signed, signature) is true, signature.Length == 0);
             var read = new SortedDictionary<string, AccessUser>(StringComparer.Ordinal);
-            foreach (JsonProperty user in users.EnumerateObject()) read[user.Name] = Unwrap(ReadUser(user.Value));
+            (List<Application> applications, int lastId) = ([], 0);
+            foreach (JsonProperty entry in users.EnumerateObject())
+            {
+                AccessUser user = ReadUser(entry.Value);
+                if (Application.IdIn(entry.Name) is { } id) lastId = Math.Max(lastId, id);
+                else read[entry.Name] = Unwrap(user);
+                if (!read.ContainsKey(entry.Name) && UnwrapApplication(user) is { } application) applications.Add(application);
+            }
+
             read.Remove(PasswordEntry, out AccessUser? ofPassword);
-            return With(read, number, ofPassword?.Rules);
+            return new AccessDocument(read, number, applications, lastId) { PasswordRules = ofPassword?.Rules };
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
         {
@@ -187,7 +228,8 @@ internal sealed class AccessDocument
     /// <remarks>
     /// A node of 0.3.0 that only routes may run beside shards of level 6. It would skip a restriction in a new field, and drop that field
     /// when it rewrites the document. So a user of level 6 is stored as one without rights, whose only token has the real user in place of
-    /// a hash. No secret matches that token, and released nodes copy it as it is.
+    /// a hash. No secret matches that token, and released nodes copy it as it is. An application is stored in the same way, under a name
+    /// that has its id. So no released node takes its password for that of a user, who could reach the databases 0 to 15.
     /// </remarks>
     private void WriteUsers(Utf8JsonWriter json)
     {
@@ -196,16 +238,30 @@ internal sealed class AccessDocument
         foreach ((string name, AccessUser user) in stored.Users)
         {
             json.WritePropertyName(name);
-            WriteUser(json, user.NeedsSixthLevel ? Wrap(user) : user);
+            WriteUser(json, user.NeedsSixthLevel ? Wrap(WrapperPrefix, inner => WriteUser(inner, user)) : user);
+        }
+
+        foreach (int id in applications.Keys.Append(LastApplicationId).Distinct().Where(static id => id > 0))
+        {
+            json.WritePropertyName(Application.EntryOf(id));
+            WriteUser(json, FindApplication(id) is { } application ? Wrap(ApplicationPrefix, application.Write) : AccessUser.Nobody);
         }
 
         json.WriteEndObject();
     }
 
-    private static AccessUser Wrap(AccessUser user)
+    private static AccessUser Wrap(string prefix, Action<Utf8JsonWriter> write)
     {
-        string inner = Encoding.UTF8.GetString(AccessText.Write(json => WriteUser(json, user)).Span).TrimEnd();
-        return new AccessUser { Tokens = new Dictionary<string, AccessToken> { [WrapperId] = new(WrapperPrefix + inner, Ends: null) } };
+        string inner = Encoding.UTF8.GetString(AccessText.Write(write).Span).TrimEnd();
+        return new AccessUser { Tokens = new Dictionary<string, AccessToken> { [WrapperId] = new(prefix + inner, Ends: null) } };
+    }
+
+    private static Application? UnwrapApplication(AccessUser outer)
+    {
+        if (outer.Tokens.GetValueOrDefault(WrapperId)?.Hash is not { } text) return null;
+        if (!text.StartsWith(ApplicationPrefix, StringComparison.Ordinal)) return null;
+        using var inner = JsonDocument.Parse(text.AsMemory(ApplicationPrefix.Length));
+        return Application.Read(inner.RootElement);
     }
 
     private static AccessUser Unwrap(AccessUser outer)

@@ -199,6 +199,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         if (AccessDocument.ReadUnsigned(saved) is { } users)
         {
             const string NeedsPassword = "this data directory contains users, and a cluster with users needs a password: add --requirepass";
+            if (users.Applications.Count > 0)
+                return (false, "this data directory contains applications, which need a password: add --requirepass");
+
             return isJoinable ? (false, AccessDocument.Closes(saved) ? NeedsPassword : null) : (users.Users.Count > 0, null);
         }
 

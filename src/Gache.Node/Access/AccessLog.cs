@@ -64,6 +64,16 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
         }
     }
 
+    /// <summary>Writes a line for an application that a change has made, changed or begun to remove.</summary>
+    public void Changed(Grant grant, string address, Application? from, Application to)
+    {
+        (string by, string before, string after) = (NameOf(grant), Describe(from), Describe(to));
+        if (before != after) LogApplication(log, by, address, to.Name, before, after);
+
+        static string Describe(Application? one) =>
+            one is null ? "none" : one.IsRemoved ? "removed" : $"{one.Options}; passwords: {one.PasswordHashes.Count}";
+    }
+
     /// <summary>Counts a refusal with the status 401 or 403.</summary>
     /// <returns>True if a line about it may be written.</returns>
     public bool CountRefusal(int status)
@@ -97,6 +107,10 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
     [LoggerMessage(EventId = 413, Level = LogLevel.Information,
         Message = "access: {User} (token '{Token}', from {Address}): {Method} {Target} {Status}")]
     private static partial void LogDone(ILogger log, string user, string token, string address, string method, string target, int status);
+
+    [LoggerMessage(EventId = 470, Level = LogLevel.Information,
+        Message = "access: {User} (from {Address}) changed the application {Name} from [{Before}] to [{After}]")]
+    private static partial void LogApplication(ILogger log, string user, string address, string name, string before, string after);
 
     [LoggerMessage(EventId = 425, Level = LogLevel.Information,
         Message = "access: {User} (from {Address}) changed the user {Name} from [{Before}] to [{After}]")]

@@ -14,6 +14,9 @@ internal sealed class AccessRules
     /// <summary>Stands in place of a token's id if a client's certificate names the user.</summary>
     public const string Certificate = "certificate";
 
+    /// <summary>Stands in place of a token's id for the password of an application.</summary>
+    private const string Password = "application";
+
     /// <summary>The logins of all users. Two users may have the same password, so its hash cannot be the key.</summary>
     private readonly Dictionary<(string Name, string Id), (string Proof, Grant Grant)> logins = [];
 
@@ -52,6 +55,18 @@ internal sealed class AccessRules
             {
                 Grant grant = Add(name, id, token.Hash, user, token.Ends);
                 if (!token.IsPassword) rules.byHash[token.Hash] = grant;
+            }
+        }
+
+        foreach (Application application in document.Applications)
+        {
+            foreach (string hash in application.PasswordHashes)
+            {
+                (string, string) login = (Application.EntryOf(application.Id), hash);
+                Grant grant = before?.logins.GetValueOrDefault(login).Grant is { HasEnded: false } known
+                    ? known
+                    : new Grant(application.Name, Password, Application.Rights, ends: null, keeper) { Application = application.Id };
+                (rules.logins[login], rules.byHash[hash]) = ((hash, grant), grant);
             }
         }
 

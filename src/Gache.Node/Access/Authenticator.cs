@@ -91,6 +91,7 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
             bool isNamed = name is not null
                 && (name != Passwords.DefaultUser || rules.Document.Users.GetValueOrDefault(name) is { Rules: null });
             if (!isNamed || name == owner.Name) return LoginResult.Of(owner);
+            if (owner.Application != 0) return name == Passwords.DefaultUser ? LoginResult.Of(owner) : LoginResult.Wrong;
         }
 
         // The open default user of a lone node must not outlast the day on which that node gets a password or a key.
@@ -124,7 +125,7 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
 
     /// <summary>Names the user of a failed login for logs. An unknown name is not shown, because it may be a misplaced password.</summary>
     public string NameInLog(string? name) => name is null or Passwords.DefaultUser ? Passwords.DefaultUser
-        : keeper.Rules?.Document.Users.ContainsKey(name) is true ? name
+        : keeper.Rules?.Document is { } known && (known.Users.ContainsKey(name) || known.FindApplication(name) is not null) ? name
         : "(unknown)";
 
     /// <summary>Returns the form in which passwords are compared. Its length tells nothing about them.</summary>

@@ -70,6 +70,9 @@ internal sealed class Grant
     /// <summary>True if everything is allowed, including gache's own keys.</summary>
     public bool IsOpen { get; private init; }
 
+    /// <summary>The id of the application whose login this is; 0 for a user. Its rights count only in its own databases.</summary>
+    public int Application { get; init; }
+
     /// <summary>True if the client has no login.</summary>
     public bool IsAnonymous => Name == AccessDocument.Anyone;
 

@@ -206,10 +206,10 @@ internal sealed partial class ChannelHub
         Notify(changed);
     }
 
-    /// <summary>Returns the topics of the channels or shard channels that have subscribers at this node.</summary>
+    /// <summary>Returns the topics of the ordinary users' channels or shard channels that have subscribers at this node.</summary>
     public byte[][] TopicsOf(TopicKind kind)
     {
-        lock (gate) return [.. queues.ChannelTopics.Where(topic => Topics.KindOf(topic) == kind)];
+        lock (gate) return [.. queues.ChannelTopics.Where(topic => Topics.KindOf(topic) == kind && Topics.ApplicationOf(topic) == 0)];
     }
 
     /// <summary>Returns the number of subscribers that a channel or a shard channel has at this node.</summary>

@@ -35,13 +35,14 @@ internal static class KeyspaceEvents
         int database = Databases.Of(storedKey);
         if (database == Databases.None || name.IsEmpty) return [];
         byte[] key = Databases.NameOf(storedKey).ToArray(), happened = name.ToArray();
+        (int application, int number) = (Databases.ApplicationOf(database), Databases.NumberOf(database));
         List<ChannelMessage> messages = [];
         if (channels.HasFlag(KeyEvents.ByKey)) messages.Add(Message("keyspace", key, happened));
         if (channels.HasFlag(KeyEvents.ByEvent)) messages.Add(Message("keyevent", happened, key));
         return messages;
 
         ChannelMessage Message(string space, byte[] end, byte[] payload) =>
-            new(Topics.Of(TopicKind.Channel, [.. Encoding.ASCII.GetBytes($"__{space}@{database}__:"), .. end]), payload, key)
+            new(Topics.Of(TopicKind.Channel, [.. Encoding.ASCII.GetBytes($"__{space}@{number}__:"), .. end], application), payload, key)
             {
                 IsOfRedirectedKey = database == 0,
             };

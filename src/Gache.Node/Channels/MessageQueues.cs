@@ -31,8 +31,8 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
     /// <summary>The number of channels with subscribers.</summary>
     public int Channels => channels.Count;
 
-    /// <summary>The number of patterns with subscribers.</summary>
-    public int Patterns => patterns.Count;
+    /// <summary>The number of patterns with subscribers among the ordinary users.</summary>
+    public int Patterns => patterns.CountOf(application: 0);
 
     /// <summary>All subscriptions.</summary>
     public IEnumerable<Subscription> All => channels.Values.Concat(patterns.Values).SelectMany(ListFrom);
@@ -50,7 +50,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
         {
             if (FirstOf(added[i].Topic) is { } first) first.Append(added[i]);
             else SetFirst(added[i].Topic, added[i]);
-            if (patterns.HeaviestPath <= MaxPatternWeight) continue;
+            if (patterns.HeaviestPathOf(Topics.ApplicationOf(added[i].Topic)) <= MaxPatternWeight) continue;
             foreach (Subscription one in added[..(i + 1)]) Remove(one);
             return false;
         }
@@ -63,7 +63,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
 
     /// <summary>Returns true if a message on this topic may have a receiver.</summary>
     public bool MayHaveReceiver(ReadOnlySpan<byte> topic) =>
-        patterns.Count > 0 || channels.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(topic);
+        patterns.CountOf(Topics.ApplicationOf(topic)) > 0 || channels.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(topic);
 
     /// <summary>Queues a message for all subscriptions that began before it.</summary>
     /// <param name="message">The message.</param>
@@ -74,7 +74,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
     {
         Queue(channels.GetValueOrDefault(message.Topic));
         if (Topics.KindOf(message.Topic) != TopicKind.Channel) return;
-        patterns.FindCandidates(Topics.NameOf(message.Topic), candidates);
+        patterns.FindCandidates(message.Topic, candidates);
         foreach ((byte[] pattern, Subscription matching) in candidates)
             if (Glob.IsMatch(Topics.NameOf(pattern), Topics.NameOf(message.Topic))) Queue(matching);
 

@@ -1,7 +1,5 @@
 using Gache.Cluster.Calls;
-using Gache.Commands.Channels;
 using Gache.Primitives;
-using Gache.Store;
 
 namespace Gache.Node.Channels;
 
@@ -32,7 +30,7 @@ internal sealed record SubscriberReport(ulong Number, uint LeaseMilliseconds, bo
         {
             ReadOnlySpan<byte> topic = reader.ReadBlob();
             int count = (int)reader.ReadUInt32();
-            if (topic.Length is 0 or > StoreLimits.MaxTopicBytes || !Enum.IsDefined((TopicKind)topic[0]) || count < 0) return null;
+            if (!Gache.Commands.Channels.Topics.IsValid(topic) || count < 0) return null;
             topics.Add((topic.ToArray(), count));
         }
 

@@ -54,7 +54,7 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     public MonitorFeed Monitor { get; } = new(memory);
 
     /// <inheritdoc cref="CommandContext.DescribeNode"/>
-    public Func<RespArgs, string>? DescribeNode { get; set; }
+    public Func<RespArgs, int, string>? DescribeNode { get; set; }
 
     /// <inheritdoc cref="CommandContext.Renamed"/>
     public RenamedCommands? Renamed { get; init; }

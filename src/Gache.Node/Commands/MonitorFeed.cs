@@ -41,6 +41,7 @@ internal sealed class MonitorFeed(ByteBudget memory)
     /// <param name="firstSecret">The index from which its arguments must not be shown.</param>
     public void Add(int database, string source, in RespArgs args, int firstSecret = int.MaxValue)
     {
+        if (Store.Databases.ApplicationOf(database) != 0) return; // only other users may monitor (P13)
         lock (gate)
         {
             if (ring is null) return;

@@ -83,6 +83,15 @@ internal enum NodeQuestion : byte
 
     /// <summary>Says that the client is sent the last page of that cursor.</summary>
     ConfirmCursor = 81,
+
+    /// <summary>Returns what each application uses at the node.</summary>
+    ApplicationUsage = 96,
+
+    /// <summary>Returns the newest slow commands of one application.</summary>
+    ReadApplicationSlowLog = 97,
+
+    /// <summary>Forgets the slow commands of one application.</summary>
+    ResetApplicationSlowLog = 98,
 }
 
 /// <summary>One node's reply to a question.</summary>

@@ -96,7 +96,8 @@ internal sealed class SettingsExchange : IDisposable
         live.Merge(live.Known.Cluster.WithAll(changes, date));
     }
 
-    private async Task<bool> SpreadAsync(Func<TimeSpan> timeLeft)
+    /// <summary>Brings all that this node knows to the living nodes and the logs. Returns false if a shard has not confirmed it.</summary>
+    public async Task<bool> SpreadAsync(Func<TimeSpan> timeLeft)
     {
         ReadOnlyMemory<byte> question = WriteKnown(new ByteWriter());
         HashSet<ShardId> confirmed = [];

@@ -2,6 +2,7 @@ using Gache.Cluster.Watches;
 using Gache.Lifecycle;
 using Gache.Node.Access;
 using Gache.Node.Alarms;
+using Gache.Node.Applications;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -85,7 +86,10 @@ internal class NodeParts
         };
         keeper.Changed += () => settings.RequiredPasswords?.Restrict(keeper.Rules?.Document.PasswordRules);
         Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time) { IsProtected = settings.IsProtected };
-        AccessLog = new AccessLog(log, settings.LoggedKeys, settings.Time);
+        AccessLog accessLog = AccessLog = new AccessLog(log, settings.LoggedKeys, settings.Time);
+        Applications = new ApplicationChanges(settings, keeper, accessLog, Router, AllNodes, SettingsExchange, () => Shard);
+        Usage = new ApplicationUsage(AllNodes, () => Shard);
+        keeper.Changed += () => FollowApplications(keeper.Rules!.Document);
         AllNodes.ReplyLaterTo(NodeQuestion.AwaitUsers, async revision =>
         {
             if (!keeper.IsDormant) await keeper.AwaitAsync(new ByteReader(revision.Span).ReadUInt64()).ConfigureAwait(false);
@@ -172,6 +176,12 @@ internal class NodeParts
     /// <summary>Checks tokens and passwords.</summary>
     public Authenticator Logins { get; }
 
+    /// <summary>Adds, changes and removes applications.</summary>
+    public ApplicationChanges Applications { get; }
+
+    /// <summary>Counts what each application uses.</summary>
+    public ApplicationUsage Usage { get; }
+
     /// <summary>Counts and logs refusals and changes of rights; null if everybody may do everything.</summary>
     public AccessLog? AccessLog => Access is null ? null : field;
 
@@ -198,6 +208,11 @@ internal class NodeParts
         IEnumerable<Alarm?> ofArchives = Live.Archives.Select(archive => archive.AlarmAt(Router.Time.GetUtcNow()));
         return SettingsExchange.Options.Alarms().Concat(SettingsExchange.Options.Inherited())
             .Concat(Settings.Alarms()).Concat(single.Concat(ofArchives).OfType<Alarm>());
+    }
+
+    private void FollowApplications(AccessDocument document)
+    {
+        if (document.LastApplicationId > 0 && ApplicationChanges.SettingOf(document) is { } setting) Live.Merge(setting);
     }
 
     private void Use(SettingValues values)

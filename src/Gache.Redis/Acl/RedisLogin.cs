@@ -44,9 +44,10 @@ internal sealed class RedisLogin(
     /// <summary>True if so many logins have failed that the session must end.</summary>
     public bool HasFailedTooOften => failures >= ConnectionTrust.MaxFailedLogins;
 
-    /// <summary>True if the user of an ACL password or of a certificate was removed or turned off. The connection then ends.</summary>
+    /// <summary>True if the user of an ACL password or a certificate is removed or off, or an application has lost the password.</summary>
     public bool HasLostUser =>
-        Identify(out Grant grant) is not null && grant is { HasEnded: true, Token: AccessRules.UserToken or AccessRules.Certificate };
+        Identify(out Grant grant) is not null && grant is { HasEnded: true, Token: AccessRules.UserToken or AccessRules.Certificate }
+            or { HasEnded: true, Application: not 0 };
 
     /// <summary>The user's name, as CLIENT LIST shows it.</summary>
     public string User
@@ -57,6 +58,12 @@ internal sealed class RedisLogin(
             return grant.Name.Length > 0 ? grant.Name : Passwords.DefaultUser;
         }
     }
+
+    /// <summary>The id of the application that the client has logged in as, also after that login has ended; 0 for a user.</summary>
+    public int Application => login?.Application ?? 0;
+
+    /// <summary>The user or the application, as a text that no other one has.</summary>
+    public string Owner => Application == 0 ? User : Node.Access.Application.EntryOf(Application);
 
     /// <summary>Which password of the node's file the client has logged in with.</summary>
     public PasswordLine Password => logins?.Required?.LineOf(accepted) ?? PasswordLine.None;
@@ -73,6 +80,9 @@ internal sealed class RedisLogin(
     /// <summary>Returns the error if the client lacks a role that a subcommand needs; else null.</summary>
     public string? ErrorOfRole(Rights role) =>
         Identify(out Grant grant) ?? (grant.ForCommand(role) is null ? RedisErrors.Of(Refused.OfRole(grant, role)).Text : null);
+
+    /// <summary>Does the same for a subcommand that shows an application only its own part. An application needs no role.</summary>
+    public string? ErrorOfRoleUnlessApplication(Rights role) => Application == 0 ? ErrorOfRole(role) : Identify(out _);
 
     /// <summary>Finds the present rights of the client.</summary>
     /// <returns>The error if they are not known.</returns>
@@ -176,6 +186,13 @@ internal sealed class RedisLogin(
         }
 
         Rights needs = command.NeedsWith(args);
+        if (grant.Application != 0 && !command.IsForAll)
+        {
+            error = ApplicationCommands.ErrorOf(command, args, grant.Name);
+            if (error is not null) return null;
+            needs &= Rights.Read | Rights.Write; // such a command shows an application only its own part, so it needs no role
+        }
+
         Permit? permit = null;
         KeyPositions keys = command.Keys;
         foreach (int i in keys.In(args))

@@ -26,6 +26,10 @@ internal sealed class ConfigChange(RedisSession session)
     public static readonly RespError NeedsUpgrade = new(
         ErrorKind.FeatureLevel, "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade");
 
+    /// <summary>The error for notifications of misses.</summary>
+    public static readonly RespError NoMisses =
+        new(ErrorKind.UnsupportedSetting, "ERR CONFIG SET does not support key-miss events: leave out the letter m");
+
     private static readonly RespError UnknownPolicy = new(
         ErrorKind.UnsupportedSetting, "ERR gache does not support this eviction policy: use noeviction, volatile-lru or allkeys-lru");
 
@@ -44,6 +48,9 @@ internal sealed class ConfigChange(RedisSession session)
         else await change.StoreAsync(reply).ConfigureAwait(false);
     }
 
+    /// <summary>Returns the error for a wrong value.</summary>
+    public static RespError Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
+
     private static bool IsPresent(ConfigRow row, string value) => row.Setting is null
         ? value.Equals(row.Value, StringComparison.OrdinalIgnoreCase)
             || (RedisSize.TryParse(value, out long size) && $"{size}" == row.Value)
@@ -53,8 +60,6 @@ internal sealed class ConfigChange(RedisSession session)
         ? "ERR CONFIG SET cannot change secrets: edit the password file (--requirepass-file) instead. No restart is needed"
         : $"ERR CONFIG SET supports only these settings: {string.Join(", ", SettingTable.Rows.Select(row => row.Names[0]))}. "
             + "For other settings, use command-line options (see gache --help)");
-
-    private static RespError Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
 
     /// <summary>Reads the names and values. Returns the error, or null. No error quotes an unknown setting, which may be secret.</summary>
     private RespError? Read(in RespArgs args)
@@ -122,7 +127,7 @@ internal sealed class ConfigChange(RedisSession session)
     private RespError? ErrorOfLevel(SettingId id, ClusterSettings change) => id switch
     {
         SettingId.Events => !exchange.HasEarlierLevels && ((KeyEvents)(change.ValueOf(id) ?? 0)).HasFlag(KeyEvents.Misses)
-            ? new(ErrorKind.UnsupportedSetting, "ERR CONFIG SET does not support key-miss events: leave out the letter m")
+            ? NoMisses
             : null,
         <= SettingId.MaxTrackedKeys => exchange.HasEarlierLevels ? NeedsUpgrade : null,
         SettingId.Overflow or SettingId.SearchDialect or SettingId.MaxSearchResults or SettingId.MaxAggregateResults =>

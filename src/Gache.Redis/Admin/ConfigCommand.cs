@@ -16,7 +16,9 @@ internal static class ConfigCommand
 
     /// <summary>Answers SET and RESETSTAT, which wait for other nodes.</summary>
     public static Task AnswerLaterAsync(RedisSession session, RespArgs args, RespWriter reply) =>
-        args.Is(1, "SET"u8) ? ConfigChange.AnswerAsync(session, args, reply) : InfoStatistics.ResetAsync(session, reply);
+        !args.Is(1, "SET"u8) ? InfoStatistics.ResetAsync(session, reply)
+        : session.Application != 0 ? ApplicationConfig.SetAsync(session, args, reply)
+        : ConfigChange.AnswerAsync(session, args, reply);
 
     /// <summary>Answers the other subcommands.</summary>
     public static void Answer(RedisSession session, in RespArgs args, RespWriter reply)
@@ -30,7 +32,9 @@ internal static class ConfigCommand
 
     private static void Get(RedisSession session, RespArgs args, RespWriter reply)
     {
-        ConfigRow[] found = [.. ConfigTable.RowsOf(session).Where(setting => IsNamed(Encoding.ASCII.GetBytes(setting.Name)))];
+        IEnumerable<ConfigRow> rows = ConfigTable.RowsOf(session);
+        if (session.Application != 0) rows = ApplicationConfig.RowsOf(session, rows);
+        ConfigRow[] found = [.. rows.Where(setting => IsNamed(Encoding.ASCII.GetBytes(setting.Name)))];
         reply.Map(found.Length);
         foreach (ConfigRow row in found) reply.Field(row.Name, row.Value);
 

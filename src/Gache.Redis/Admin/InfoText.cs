@@ -10,6 +10,8 @@ using Gache.Redis.Metrics;
 using Gache.Redis.Search;
 using Gache.Redis.Sentinel;
 using Gache.Replication;
+using Gache.Store;
+using Gache.Store.Eviction;
 using Gache.Store.Scans;
 using Gache.Store.Settings;
 
@@ -38,6 +40,18 @@ internal sealed class InfoText
         new("Errorstats", Rights.Observe, static info => info.WriteErrors()),
         new("Cluster", Rights.None, static info => info.Line("cluster_enabled", info.isCluster ? 1 : 0)),
         Keyspace,
+    ];
+
+    /// <summary>An application has no role. It gets its own figures in place of the node's.</summary>
+    private static readonly Section[] ApplicationSections =
+    [
+        .. Sections.Select(static section => section.Name switch
+        {
+            "Memory" => new(section.Name, Rights.None, static info => info.WriteOwnMemory()),
+            "Stats" => new(section.Name, Rights.None, static info => info.WriteOwnStats()),
+            "Keyspace" => section with { Needs = Rights.None },
+            _ => section,
+        }),
     ];
 
     private static readonly Section[] SentinelSections =
@@ -75,10 +89,14 @@ internal sealed class InfoText
         ReplicaStatus? newer = null;
         session.Login.Identify(out Grant grant);
         if (session.Host is { Sentinel: null, Shard: { Status.IsStopped: false } own }
-            && grant.ForCommand(Keyspace.Needs) is { } permit)
+            && grant.ForCommand(grant.Application == 0 ? Keyspace.Needs : Rights.None) is { } permit)
         {
-            var counting = own.InspectOwnAsync(
-                permit, (store, _) => own.Status with { Databases = store.DatabaseSizes(), Revision = store.Revision });
+            var counting = own.InspectOwnAsync(permit, (store, _) => own.Status with
+            {
+                Databases = store.DatabaseSizes(),
+                Applications = store.ApplicationSizes(),
+                Revision = store.Revision,
+            });
             if (!counting.IsCompleted)
             {
                 Task waiting = counting.WaitAsync(LongestCount, session.Host.Router.Time);
@@ -93,17 +111,20 @@ internal sealed class InfoText
     }
 
     /// <summary>Returns the sections for a script. A call carries no roles, so a script may observe only if there are no users.</summary>
-    public static string WriteForScript(RedisHost server, in RespArgs args)
+    public static string WriteForScript(RedisHost server, in RespArgs args, int application)
     {
         bool mayLackRole = server.Access is { } keeper
             && (keeper.HasKey || keeper.Rules?.Document.Users.Values.Any(static user => user.Rules is null) is true);
-        Grant grant = mayLackRole ? Grant.Nobody : Grant.Open;
+        Grant grant = application != 0 ? new Grant("", "", Application.Rights, ends: null) { Application = application }
+            : mayLackRole ? Grant.Nobody
+            : Grant.Open;
         return Write(new InfoText(server, grant, (grant.IsOpen && server.Settings.ShowsRedisCluster, IsReplica: false)), args);
     }
 
     private static string Write(InfoText info, in RespArgs args)
     {
-        foreach (Section section in info.server.Sentinel is null ? Sections : SentinelSections)
+        Section[] all = info.server.Sentinel is not null ? SentinelSections : info.grant.Application != 0 ? ApplicationSections : Sections;
+        foreach (Section section in all)
         {
             if (!section.IsWantedBy(args) || info.grant.ForCommand(section.Needs) is null) continue;
             info.text.Append(info.text.Length > 0 ? "\r\n# " : "# ").Append(section.Name).Append("\r\n");
@@ -120,6 +141,9 @@ internal sealed class InfoText
         Line("gache_version", server.Settings.Version);
         Line("gache_profile", server.Settings.HasRedisProfile ? "redis" : "none");
         Line("gache_redis_reads", ClusterOption.Reads.Write(server.Live.Values));
+        if (grant.ForCommand(Rights.Observe) is not null && server.Access?.Rules?.Document.Applications.Count is > 0 and var applications)
+            Line("gache_applications", applications); // an export reads this
+
         Line("redis_mode", server.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
         Line("os", RuntimeInformation.RuntimeIdentifier);
         Line("arch_bits", 8 * IntPtr.Size);
@@ -134,13 +158,27 @@ internal sealed class InfoText
 
     private void WriteClients()
     {
-        Line("connected_clients", server.Sessions.Count);
-        Line("pubsub_clients", server.Sessions.Count(static one => one.Value.Subscriber is { Count: > 0 }));
-        Line("watching_clients", server.Sessions.Count(static one => one.Value.Watch.Count > 0));
+        RedisSession[] seen = [.. server.Sessions.Values.Where(one => grant.Application == 0 || one.Application == grant.Application)];
+        Line("connected_clients", seen.Length);
+        Line("pubsub_clients", seen.Count(static one => one.Subscriber is { Count: > 0 }));
+        Line("watching_clients", seen.Count(static one => one.Watch.Count > 0));
         Line("maxclients", server.MaxClients());
-        Line("blocked_clients", server.BlockedClients);
-        Line("tracking_clients", server.Tracking.Counts.Clients);
+        Line("blocked_clients", seen.Count(static one => one.Blocked is not null));
+        Line("tracking_clients", seen.Count(static one => one.IsTracking));
     }
+
+    private void WriteOwnMemory()
+    {
+        long bytes = status?.Applications.GetValueOrDefault(grant.Application)?.Bytes ?? 0;
+        Size("used_memory", bytes);
+        Size("used_memory_rss", bytes); // dashboards of job queues read this and the next
+        Size("used_memory_peak", bytes);
+        Line("used_memory_dataset", bytes);
+        Size("maxmemory", ApplicationConfig.MemoryLimitOf(server));
+        Line("maxmemory_policy", CacheKeys.NoPolicy);
+    }
+
+    private void WriteOwnStats() => Line("total_commands_processed", server.Node.Usage.Here(grant.Application).Calls);
 
     private void WriteMemory()
     {
@@ -250,8 +288,10 @@ internal sealed class InfoText
 
     private void WriteKeyspace()
     {
-        foreach (DatabaseSize size in status?.Databases ?? [])
-            Line($"db{size.Database}", $"keys={size.Keys},expires={size.ExpiringKeys},avg_ttl=0");
+        IReadOnlyList<DatabaseSize>? sizes =
+            grant.Application == 0 ? status?.Databases : status?.Applications.GetValueOrDefault(grant.Application)?.Databases;
+        foreach (DatabaseSize size in sizes ?? [])
+            Line($"db{Databases.NumberOf(size.Database)}", $"keys={size.Keys},expires={size.ExpiringKeys},avg_ttl=0");
     }
 
     /// <summary>Writes a number of bytes twice: for programs, and in the form <c>1.50M</c>.</summary>

@@ -55,6 +55,8 @@ internal sealed class JsonSwitch(RedisSession session)
         for (int database = 0; database < Databases.Count; database++)
             if (await FindDocumentAsync(own, database).ConfigureAwait(false) is { } error) return error;
 
+        bool hasApplications = server.Access?.Rules?.Document.Applications.Count > 0;
+        if (hasApplications && await FindDocumentAsync(own, database: null).ConfigureAwait(false) is { } used) return used;
         var exists = new Invocation(CommandTable.Find("EXISTS"u8)!, RespArgs.Of("EXISTS"u8.ToArray(), ReservedKeys.IndexCatalog.ToArray()));
         var call = new CommandCall([exists]) { Options = session.Options with { ReportsKeys = false } };
         CommandOperation catalog = await session.CallAsync(Grant.Forwarded, call).ConfigureAwait(false);
@@ -62,10 +64,10 @@ internal sealed class JsonSwitch(RedisSession session)
         return "ERR JSON stays on, because search indexes exist. FT._LIST names them, and FT.DROPINDEX removes one";
     }
 
-    /// <summary>Scans a database in all shards. The error names no key, because the client may lack the right to it (P13).</summary>
-    private async Task<RespError?> FindDocumentAsync(IShard own, int database)
+    /// <summary>Scans a database in all shards, or all but database 0 for null. The error names no key (P13).</summary>
+    private async Task<RespError?> FindDocumentAsync(IShard own, int? database)
     {
-        byte[] prefix = Databases.PrefixOf(database).ToArray();
+        byte[] prefix = (database is { } one ? Databases.PrefixOf(one) : ReservedKeys.Prefix).ToArray();
         var pages = new KeyPages(Grant.Forwarded, server.Work, server.Router, own, isInCluster: server.Router.Cluster is not null);
         PageBounds bounds = new(Slot.Count - 1, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false) { NeedsTypes = true };
         for (ScanPosition at = ScanPosition.Start; !at.IsEnd; session.Deadline.Start())
@@ -73,8 +75,9 @@ internal sealed class JsonSwitch(RedisSession session)
             var page = new ScanMerge(at, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes);
             RequestFailure? stop = await pages.ReadAsync(page, prefix, bounds, CancellationToken.None).ConfigureAwait(false);
             await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+            string holder = database is null ? "an application" : $"database {database}";
             if (page.Keys.Any(static key => key.Collection is { Kind: ValueKind.Json }))
-                return $"ERR JSON stays on, because database {database} has documents. To find them, use SCAN with TYPE ReJSON-RL";
+                return $"ERR JSON stays on, because {holder} has documents. To find them, use SCAN with TYPE ReJSON-RL";
             if (stop is not null) return RedisErrors.Of(stop.Declined);
             if (!session.Deadline.MayStart()) return RedisErrors.Late; // the deadline may have answered
             at = page.Position;

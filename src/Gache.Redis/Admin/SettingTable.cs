@@ -12,6 +12,9 @@ internal static class SettingTable
     /// <summary>The least limit for stored data.</summary>
     public const long SmallestMaxMemoryBytes = 16L * 1024 * 1024;
 
+    /// <summary>The reason why letters are no keyspace notifications.</summary>
+    public const string WrongEvents = "Invalid event class character. Use 'Ag$lshzxeKEtdn'.";
+
     private static readonly ParsedSetting NoInteger = new(Error: "argument couldn't be parsed into an integer");
 
     /// <summary>All rows.</summary>
@@ -75,7 +78,7 @@ internal static class SettingTable
     private static ParsedSetting ParseEvents(string text) =>
         KeyEventLetters.Parse(text) is { } events
             ? new((long)events)
-            : new(Error: "Invalid event class character. Use 'Ag$lshzxeKEtdn'.");
+            : new(Error: WrongEvents);
 
     /// <summary>Reads groups of a class of clients, two sizes and seconds. Returns the limits of subscribers, if they are there.</summary>
     private static ParsedSetting ParseBuffers(string text)

@@ -104,8 +104,8 @@ internal static class ClientCommand
 
     private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
-        var filter = new ClientFilter();
-        if ((session.Login.ErrorOfRole(Rights.Observe) ?? filter.ReadList(args)) is { } error)
+        var filter = new ClientFilter { Application = session.Application };
+        if ((session.Login.ErrorOfRoleUnlessApplication(Rights.Observe) ?? filter.ReadList(args)) is { } error)
         {
             reply.Error(error);
             return;
@@ -130,7 +130,7 @@ internal static class ClientCommand
     {
         bool withError = args.Is(3, "ERROR"u8), isKnown = args.Count == 3 || withError || args.Is(3, "TIMEOUT"u8);
         bool isNumber = Numbers.TryParse(args.Span(2), out long id);
-        string? error = session.Login.ErrorOfRole(Rights.Operate)
+        string? error = session.Login.ErrorOfRoleUnlessApplication(Rights.Operate)
             ?? (!isKnown ? "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR" : !isNumber ? CommandErrors.NotANumber : null);
         if (error is not null)
         {
@@ -144,8 +144,8 @@ internal static class ClientCommand
 
     private static async Task KillAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
-        var filter = new ClientFilter(session.Id);
-        if ((session.Login.ErrorOfRole(Rights.Operate) ?? filter.ReadKill(args)) is { } error)
+        var filter = new ClientFilter(session.Id) { Application = session.Application };
+        if ((session.Login.ErrorOfRoleUnlessApplication(Rights.Operate) ?? filter.ReadKill(args)) is { } error)
         {
             reply.Error(error);
             return;

@@ -24,6 +24,12 @@ internal sealed class ClientFilter(long callerId = 0)
     /// <summary>The connection that sent the command; 0 for none.</summary>
     public long CallerId => callerId;
 
+    /// <summary>The application that has the connections (P13); 0 for all connections.</summary>
+    public int Application { get; set; }
+
+    /// <summary>Returns the filter for one connection of an application.</summary>
+    public static ClientFilter Of(long id, int application) => new() { ids = [id], Application = application };
+
     /// <summary>Reads what <see cref="Encode"/> wrote. Returns null for other bytes, which may have conditions that are unknown.</summary>
     public static ClientFilter? Decode(ReadOnlySpan<byte> bytes)
     {
@@ -39,6 +45,7 @@ internal sealed class ClientFilter(long callerId = 0)
         };
         for (uint left = reader.ReadUInt32(); left > 0 && reader.IsValid; left--) (filter.ids ??= []).Add((long)reader.ReadUInt64());
         if (reader.Remaining > 0) (filter.name, filter.host) = (ReadText(ref reader), ReadText(ref reader));
+        if (reader.Remaining > 0) filter.Application = (int)reader.ReadUInt32();
         return reader is { IsValid: true, Remaining: 0 } ? filter : null;
 
         static string? ReadText(ref ByteReader reader) => reader.ReadBoolean() ? reader.ReadText() : null;
@@ -54,7 +61,8 @@ internal sealed class ClientFilter(long callerId = 0)
         WriteTexts(type, address, localAddress, user);
         writer.WriteUInt32((uint)(ids?.Count ?? 0));
         foreach (long id in ids ?? []) writer.WriteUInt64((ulong)id);
-        if ((name ?? host) is not null) WriteTexts(name, host); // an earlier version then finds no connection
+        if ((name ?? host) is not null || Application != 0) WriteTexts(name, host); // an earlier version then finds no connection
+        if (Application != 0) writer.WriteUInt32((uint)Application);
         return writer.WrittenMemory;
 
         void WriteTexts(params ReadOnlySpan<string?> texts)
@@ -102,6 +110,7 @@ internal sealed class ClientFilter(long callerId = 0)
     private bool Matches(RedisSession one) =>
         (!one.IsEnding || one.Connection.WaitsForClient)
         && !(skipsCaller && one.Id == callerId)
+        && (Application == 0 || Application == one.Application)
         && (ids is null || ids.Contains(one.Id))
         && (type is null || type == one.Details.Type)
         && (address is null || address == one.Details.Address)

@@ -33,13 +33,24 @@ internal static class ConnectedClients
         SumAsync(caller.Host.AllNodes.AskAsync(NodeQuestion.KillClients, filter.Encode(), caller.TimeForOtherNodes()));
 
     /// <summary>Ends the wait of a client. Returns 1 if it was blocked, and else 0.</summary>
-    public static Task<long> UnblockAsync(RedisSession caller, long id, bool withError)
+    public static async Task<long> UnblockAsync(RedisSession caller, long id, bool withError)
     {
+        if (caller.Application != 0 && !await IsOfCallerAsync(caller, id).ConfigureAwait(false)) return 0;
         var body = new ByteWriter();
         body.WriteUInt64((ulong)id);
         body.WriteBoolean(withError);
         TimeSpan timeout = caller.Host.Sessions.ContainsKey(id) ? TimeSpan.Zero : caller.TimeForOtherNodes();
-        return SumAsync(caller.Host.AllNodes.AskAsync(NodeQuestion.UnblockClient, body.WrittenMemory, timeout));
+        Task<NodeReply[]> asking = caller.Host.AllNodes.AskAsync(NodeQuestion.UnblockClient, body.WrittenMemory, timeout);
+        return await SumAsync(asking).ConfigureAwait(false);
+    }
+
+    /// <summary>A released node would ignore an application in the question to unblock. It finds no connection for this one.</summary>
+    private static async Task<bool> IsOfCallerAsync(RedisSession caller, long id)
+    {
+        ReadOnlyMemory<byte> filter = ClientFilter.Of(id, caller.Application).Encode();
+        TimeSpan timeout = caller.Host.Sessions.ContainsKey(id) ? TimeSpan.Zero : caller.TimeForOtherNodes();
+        NodeReply[] lists = await caller.Host.AllNodes.AskAsync(NodeQuestion.ListClients, filter, timeout).ConfigureAwait(false);
+        return Array.Exists(lists, static list => !list.Body.IsEmpty);
     }
 
     private static async Task<long> SumAsync(Task<NodeReply[]> asking) =>

@@ -36,15 +36,17 @@ internal static class FlushCommands
         },
         Of("FLUSHALL", "removes all keys of all databases; needs the option `--redis-flush`") with
         {
-            Later = static (session, args, reply) => AnswerAsync(session, args, reply, 0, Databases.Count - 1),
+            Later = static (session, args, reply) => AnswerAsync(
+                session, args, reply, Databases.Of(session.Application, 0), Databases.Of(session.Application, Databases.Count - 1)),
         },
     ];
 
     /// <summary>Lets a node learn of the flushes at other nodes.</summary>
     public static void Serve(RedisHost host) => host.AllNodes.ReplyTo(NodeQuestion.Flushed, body =>
     {
-        var shard = new ShardId(new ByteReader(body.Span).ReadUInt128());
-        host.Tracking.AnnounceFlush(isOfOtherShard: !shard.IsNone && host.Router.IsOtherShard(shard));
+        var reader = new ByteReader(body.Span);
+        (ShardId shard, int application) = (new(reader.ReadUInt128()), reader.Remaining > 0 ? (int)reader.ReadUInt32() : 0);
+        host.Tracking.AnnounceFlush(isOfOtherShard: !shard.IsNone && host.Router.IsOtherShard(shard), application);
         return default;
     });
 
@@ -89,9 +91,10 @@ internal static class FlushCommands
             CommandOutcome outcome = await run.RunAsync(flush).ConfigureAwait(false);
             if (outcome.Error is not null && outcome.Kind != CommandOutcomeKind.Unknown) return outcome;
             gate.Flushes.Window.NoteProgress(host.NowMilliseconds);
-            Announce(host, isOfAllShards ? default : own.Status.Shard);
+            Announce(host, isOfAllShards ? default : own.Status.Shard, session.Application);
+            string name = first == last ? $"FLUSHDB of database {Databases.NumberOf(first)}" : "FLUSHALL";
             DeletionLog.Write(
-                host.Node.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
+                host.Node.Log, name, grant.IsOpen ? null : AccessLog.NameOf(grant),
                 session.Details.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
             session.Turns.End(turn); // other flushes need not wait for the sweep
             if (outcome.Error is null) await run.WaitForSweepsAsync(flush).ConfigureAwait(false);
@@ -112,11 +115,12 @@ internal static class FlushCommands
 
     /// <summary>Tells the tracking clients of all nodes. The shard is none after a flush of all shards.</summary>
     /// <remarks>It waits for no other node. One that misses the message still gets the removed keys from the leaders.</remarks>
-    private static void Announce(RedisHost host, ShardId shard)
+    private static void Announce(RedisHost host, ShardId shard, int application)
     {
-        host.Tracking.AnnounceFlush(isOfOtherShard: false); // the leaders may report the keys only after the reply
+        host.Tracking.AnnounceFlush(isOfOtherShard: false, application); // the leaders may report the keys only after the reply
         var body = new ByteWriter(16);
         body.WriteUInt128(shard.Value);
+        if (application != 0) body.WriteUInt32((uint)application);
         foreach (ClusterPeer peer in host.AllNodes.Others())
             _ = host.AllNodes.AskAsync(peer, NodeQuestion.Flushed, body.WrittenMemory, AllNodes.Timeout);
     }

@@ -17,6 +17,9 @@ internal sealed record SlowCommand(
     /// <summary>The API address of the node that has replied with this entry.</summary>
     public string Node { get; private init; } = "";
 
+    /// <summary>The application of the client, or 0. Only the entry's own node knows it.</summary>
+    public int Application { get; init; }
+
     /// <summary>Reads the entries of a reply, up to the first that is malformed.</summary>
     public static List<SlowCommand> ReadAll(NodeReply reply)
     {

@@ -11,7 +11,7 @@ namespace Gache.Redis.Metrics;
 /// <summary>Keeps the last commands that ran longer than <c>slowlog-log-slower-than</c>, and answers SLOWLOG.</summary>
 /// <remarks>
 /// Only a client that may read all keys sees arguments (P13). A token is never kept: commands on the connection keep only their name, and
-/// unknown commands, such as a misspelt AUTH, are left out.
+/// unknown commands, such as a misspelt AUTH, are left out. An application sees only its own entries, and others see no arguments there.
 /// </remarks>
 internal sealed class SlowLog
 {
@@ -34,20 +34,20 @@ internal sealed class SlowLog
     public SlowLog(AllNodes nodes, TimeProvider time, bool hasPeers)
     {
         (this.time, this.hasPeers) = (time, hasPeers);
-        nodes.ReplyTo(NodeQuestion.ReadSlowLog, body => EncodeNewest((int)new ByteReader(body.Span).ReadUInt32()));
-        nodes.ReplyTo(NodeQuestion.ResetSlowLog, _ =>
-        {
-            lock (entries) entries.Clear();
-            return default;
-        });
+        nodes.ReplyTo(NodeQuestion.ReadSlowLog, body => EncodeNewest(new ByteReader(body.Span)));
+        nodes.ReplyTo(NodeQuestion.ReadApplicationSlowLog, body => EncodeNewest(new ByteReader(body.Span)));
+        nodes.ReplyTo(NodeQuestion.ResetSlowLog, _ => Forget(application: 0));
+        nodes.ReplyTo(NodeQuestion.ResetApplicationSlowLog, body => Forget((int)new ByteReader(body.Span).ReadUInt32()));
     }
 
     /// <summary>Returns the newest entries of the nodes that reply, the newest first. The caller checks the rights.</summary>
-    public static async Task<SlowCommand[]> NewestAsync(AllNodes nodes, int count, TimeSpan? timeout = null)
+    public static async Task<SlowCommand[]> NewestAsync(AllNodes nodes, int count, TimeSpan? timeout = null, int application = 0)
     {
         var body = new ByteWriter();
         body.WriteUInt32((uint)count);
-        NodeReply[] replies = await nodes.AskAsync(NodeQuestion.ReadSlowLog, body.WrittenMemory, timeout).ConfigureAwait(false);
+        if (application != 0) body.WriteUInt32((uint)application);
+        NodeQuestion question = application == 0 ? NodeQuestion.ReadSlowLog : NodeQuestion.ReadApplicationSlowLog;
+        NodeReply[] replies = await nodes.AskAsync(question, body.WrittenMemory, timeout).ConfigureAwait(false);
         return [.. replies.SelectMany(SlowCommand.ReadAll).OrderByDescending(static entry => entry.Id).Take(count)];
     }
 
@@ -62,7 +62,8 @@ internal sealed class SlowLog
             reply.Error("ERR count should be greater than or equal to -1");
         else Write(session, await AskAsync(count == -1 || count > all ? all : (int)count).ConfigureAwait(false), reply);
 
-        Task<SlowCommand[]> AskAsync(int most) => NewestAsync(session.Host.AllNodes, most, session.TimeForOtherNodes());
+        Task<SlowCommand[]> AskAsync(int most) =>
+            NewestAsync(session.Host.AllNodes, most, session.TimeForOtherNodes(), session.Application);
     }
 
     /// <summary>Takes new settings. The oldest entries go if there are too many (P10).</summary>
@@ -96,7 +97,10 @@ internal sealed class SlowLog
         lock (entries)
         {
             if (hasPeers) nextId = Math.Max(nextId, (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
-            entries.Enqueue(new(nextId++, now.ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name));
+            entries.Enqueue(new(nextId++, now.ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name)
+            {
+                Application = session.Application,
+            });
             if (entries.Count > maxEntries) entries.Dequeue();
         }
     }
@@ -128,23 +132,44 @@ internal sealed class SlowLog
 
     private static async Task ResetAsync(RedisSession session, RespWriter reply)
     {
-        if (session.Login.ErrorOfRole(Rights.Operate) is { } refused)
+        if (session.Login.ErrorOfRoleUnlessApplication(Rights.Operate) is { } refused)
         {
             reply.Error(refused);
             return;
         }
 
         session.LogOperation("SLOWLOG", "RESET");
-        await session.Host.AllNodes.AskAsync(NodeQuestion.ResetSlowLog, default, session.TimeForOtherNodes()).ConfigureAwait(false);
+        var body = new ByteWriter();
+        body.WriteUInt32((uint)session.Application);
+        NodeQuestion question = session.Application == 0 ? NodeQuestion.ResetSlowLog : NodeQuestion.ResetApplicationSlowLog;
+        await session.Host.AllNodes.AskAsync(question, body.WrittenMemory, session.TimeForOtherNodes()).ConfigureAwait(false);
         reply.Ok();
     }
 
-    private ReadOnlyMemory<byte> EncodeNewest(int count)
+    /// <summary>Forgets the entries of an application, or all for 0.</summary>
+    private ReadOnlyMemory<byte> Forget(int application)
     {
+        lock (entries)
+        {
+            SlowCommand[] kept = [.. entries.Where(entry => application != 0 && entry.Application != application)];
+            entries.Clear();
+            foreach (SlowCommand entry in kept) entries.Enqueue(entry);
+        }
+
+        return default;
+    }
+
+    /// <summary>The question is the most entries (4 bytes), and perhaps the application that asks (4).</summary>
+    private ReadOnlyMemory<byte> EncodeNewest(ByteReader question)
+    {
+        int count = Math.Min((int)question.ReadUInt32(), AllNodes.MaxReplyBytes / MaxEntryBytes);
+        int application = question.Remaining > 0 ? (int)question.ReadUInt32() : 0;
         SlowCommand[] newest;
-        lock (entries) newest = [.. entries.Reverse().Take(Math.Min(count, AllNodes.MaxReplyBytes / MaxEntryBytes))];
+        lock (entries) newest = [.. entries.Reverse().Where(entry => application == 0 || entry.Application == application).Take(count)];
         var writer = new ByteWriter();
-        foreach (SlowCommand entry in newest) entry.WriteTo(writer);
+        foreach (SlowCommand entry in newest)
+            (entry.Application == application ? entry : entry with { Words = entry.Words[..1] }).WriteTo(writer);
+
         return writer.WrittenMemory;
     }
 }

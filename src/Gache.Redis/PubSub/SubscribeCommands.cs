@@ -64,8 +64,12 @@ internal static class SubscribeCommands
         },
     ];
 
-    private static byte[][] TopicsOf(RespArgs args, TopicKind kind) =>
-        [.. Enumerable.Range(1, args.Count - 1).Select(i => Topics.Of(kind, args.Span(i)))];
+    /// <summary>Each application has channels of its own (P13). Those of a Sentinel are the same for all clients.</summary>
+    private static byte[][] TopicsOf(RedisSession session, RespArgs args, TopicKind kind)
+    {
+        int application = session.Host.Sentinel is null ? session.Application : 0;
+        return [.. Enumerable.Range(1, args.Count - 1).Select(i => Topics.Of(kind, args.Span(i), application))];
+    }
 
     private static (TopicKind Kind, bool Subscribes) MeaningOf(RedisCommand command) => command.Name switch
     {
@@ -81,7 +85,7 @@ internal static class SubscribeCommands
     private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         (TopicKind kind, bool subscribes) = MeaningOf(session.RowAt(session.Next)!);
-        byte[][] topics = subscribes ? TopicsOf(args, kind) : [];
+        byte[][] topics = subscribes ? TopicsOf(session, args, kind) : [];
         if (subscribes && ErrorOf(session, topics) is { } refused)
         {
             reply.Error(refused);
@@ -113,7 +117,7 @@ internal static class SubscribeCommands
     private static IDisposable HoldPublishers(RedisSession session, byte[][] topics)
     {
         ChannelHub hub = session.Host.Channels;
-        return hub.Pending.Begin(getsEvents: hub.Events.AreOn() && topics.Any(KeyspaceEvents.MayReach));
+        return hub.Pending.Begin(getsEvents: (hub.Events.AreOn() || session.Application != 0) && topics.Any(KeyspaceEvents.MayReach));
     }
 
     /// <summary>Executes the next command, unless it needs a wait of its own or gets an error. Then it runs as a first one.</summary>
@@ -134,7 +138,7 @@ internal static class SubscribeCommands
             return true;
         }
 
-        byte[][] topics = TopicsOf(args, kind);
+        byte[][] topics = TopicsOf(session, args, kind);
         if (start is { ReachesEvents: false } && topics.Any(KeyspaceEvents.MayReach)) return false;
         return ErrorOf(session, topics) is null && Subscribe(session, args, topics, start, reply) is null;
     }
@@ -172,7 +176,7 @@ internal static class SubscribeCommands
     {
         Subscriber subscriber = session.Subscriber ?? new Subscriber(static () => { });
         byte[][] topics = args.Count > 1 || subscriber.CountOf(kind) == 0 // it may have very many of another kind
-            ? TopicsOf(args, kind)
+            ? TopicsOf(session, args, kind)
             : [.. subscriber.Subscriptions.Keys.Where(topic => Topics.KindOf(topic) == kind)];
         HashSet<byte[]> removed = new(topics.Where(subscriber.Subscriptions.ContainsKey), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
@@ -188,7 +192,7 @@ internal static class SubscribeCommands
         KeyRights rights = session.Host.ChannelGrantOf(grant).KeyRights;
         foreach (byte[] topic in topics)
         {
-            if (Topics.NameOf(topic).Length > Topics.MaxNameBytes) return Topics.TooLong;
+            if (Topics.ErrorOfName(Topics.NameOf(topic), Topics.ApplicationOf(topic)) is { } tooLong) return tooLong;
             bool isPattern = Topics.KindOf(topic) == TopicKind.Pattern;
             byte[] name = isPattern ? Glob.BeginningOf(Topics.NameOf(topic)) : Topics.NameOf(topic).ToArray();
             bool mayMatch = isPattern && (rights.Rules is { } rules

@@ -17,6 +17,7 @@ internal static class SentinelCommands
     {
         Later = AnswerAsync,
         IgnoresRules = true,
+        IsForApplications = true,
         Index = RedisCommands.All.Count,
     };
 
@@ -37,7 +38,10 @@ internal static class SentinelCommands
     private static RedisCommand AtThisPort(RedisCommand command) =>
         Shared.Contains(command.Name) ? command with { IgnoresRules = command.Name != "CLIENT" } // CLIENT KILL would need no right
         : command.Name == "ROLE" ? command with { Answer = Role, IgnoresRules = true }
-        : new RedisCommand(command.Name, CommandGroup.Connection, "", -1, "") { Answer = Refuse, Index = command.Index };
+        : new RedisCommand(command.Name, CommandGroup.Connection, "", -1, "")
+        {
+            Answer = Refuse, Index = command.Index, IsForApplications = true,
+        };
 
     private static void Refuse(RedisSession session, in RespArgs args, RespWriter reply) =>
         reply.Error($"ERR unknown command '{args.Text(0)}': this is a Sentinel port; "

@@ -71,7 +71,7 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
         (long queuedBytes, long unsentBytes) = (session.Queue?.Bytes ?? 0, subscriber?.WaitingBytes ?? 0);
         return $"id={session.Id} addr={Address} laddr={LocalAddress} fd=0 name={Name} age={AgeSeconds} idle={idleSeconds} "
             + $"flags={Flags} "
-            + $"db={session.Database} sub={subscriber?.CountOf(TopicKind.Channel) ?? 0} "
+            + $"db={Store.Databases.NumberOf(session.Database)} sub={subscriber?.CountOf(TopicKind.Channel) ?? 0} "
             + $"psub={subscriber?.CountOf(TopicKind.Pattern) ?? 0} ssub={subscriber?.CountOf(TopicKind.Shard) ?? 0} "
             + $"multi={session.Queue?.Calls.Count ?? -1} "
             + $"watch={session.Watch.Count} qbuf={used} qbuf-free={free} argv-mem=0 multi-mem={queuedBytes} rbs=0 rbp=0 obl=0 "

@@ -36,7 +36,11 @@ internal static class NodeAnswer
             : null;
         bool isMoved = error is null && (error = session.MovedTo(invocation)) is not null; // the client then watches elsewhere
         if (error is null && session.Queue is null && sent is { } login)
+        {
             error = await session.Login.LogInAsync(login.Name, login.Secret).ConfigureAwait(false);
+            session.FollowLogin();
+        }
+
         int? watchedBefore = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved ? session.Watch.Count : null;
         if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments)
             error ??= await ReserveChannelsAsync(session, args.Count).ConfigureAwait(false);

@@ -35,7 +35,10 @@ internal sealed class ClientTracking(RedisSession session)
     public async Task<bool> TurnOnAsync(TrackingMode mode, bool skipsOwnChanges, List<byte[]> prefixes, RedirectTarget? target)
     {
         if (Tracker is null) await hub.Changes.EnterAsync(session.Deadline.LeftToStart / 4).ConfigureAwait(false);
-        Tracker tracker = Tracker ?? new Tracker(hub.QueueBudget, session.Connection.Wake) { IsRedirected = session.IsRedirected };
+        Tracker tracker = Tracker ?? new Tracker(hub.QueueBudget, session.Connection.Wake)
+        {
+            IsRedirected = session.IsRedirected, Application = session.Application,
+        };
         if (!hub.TryAdd(tracker, prefixes))
         {
             if (Tracker is null) hub.Changes.Leave();
@@ -145,7 +148,8 @@ internal sealed class ClientTracking(RedisSession session)
         if (isOwn) rights = present;
         foreach ((byte[] key, ushort group) in taken.Keys)
         {
-            if (present is not null && grant.For(Rights.Read, Databases.NameOf(key)) is not null) continue;
+            bool isReachable = Databases.ApplicationOf(key) == grant.Application; // a redirect may be from before the last login
+            if (present is not null && isReachable && grant.For(Rights.Read, Databases.NameOf(key)) is not null) continue;
             taken.Remove(key);
             dropsAll |= !isOwn || group == Invalidations.Alone;
         }

@@ -34,7 +34,7 @@ internal sealed class Redirects
     /// <summary>Returns the target for a client; null if no node that answers has such a connection of the same user.</summary>
     public async Task<RedirectTarget?> FindAsync(RedisSession source, long id)
     {
-        string user = source.Login.User;
+        string user = source.Login.Owner;
         if (host.Sessions.ContainsKey(id) || !host.Tracking.HasKeys) return InboxOf(id, user);
         List<Task<ClusterPeer?>> asked = [.. nodes.Others().Select(ProbeAsync)];
         while (asked.Count > 0)
@@ -54,7 +54,7 @@ internal sealed class Redirects
     private string NewName() => $"{host.Settings.AdvertisedApi} {Time.GetUtcNow().Ticks}";
 
     private RedirectTarget? InboxOf(long id, string user) =>
-        host.Sessions.GetValueOrDefault(id) is { IsEnding: false } found && found.Login.User == user ? found.BeginTracking().Inbox : null;
+        host.Sessions.GetValueOrDefault(id) is { IsEnding: false } found && found.Login.Owner == user ? found.BeginTracking().Inbox : null;
 
     private RedirectTarget Enter(RedisSession source, ClusterPeer peer, long id, string user)
     {

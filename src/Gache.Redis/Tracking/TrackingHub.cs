@@ -155,13 +155,14 @@ internal sealed class TrackingHub
 
     /// <summary>Sends each client a null, as Redis does after a flush. Some read no key, and only listen for that.</summary>
     /// <param name="isOfOtherShard">True if only another shard was flushed. Clients in cluster mode learn of that at its nodes.</param>
-    public void AnnounceFlush(bool isOfOtherShard)
+    /// <param name="application">The application that was flushed, or 0. The clients of others are not told.</param>
+    public void AnnounceFlush(bool isOfOtherShard, int application)
     {
         lock (gate)
         {
             keys.NoteGap();
             foreach (Tracker client in trackers)
-                if (!isOfOtherShard || !client.IsRedirected) InvalidateAll(client);
+                if (client.Application == application && (!isOfOtherShard || !client.IsRedirected)) InvalidateAll(client);
         }
 
         Wake();

@@ -54,6 +54,7 @@ internal sealed partial class Dispatcher
     private readonly OperatorEndpoints operators;
     private readonly ManyEndpoints many;
     private readonly HelpPage help;
+    private readonly ApplicationEndpoint applications;
     private readonly TopPage top;
     private readonly WatchEndpoint watch;
     private readonly BackupEndpoint backups;
@@ -88,6 +89,7 @@ internal sealed partial class Dispatcher
         top = new TopPage(new ClusterTop(node.Top, node.ClusterAlarms, node.AllNodes, node.Router), collections, node.Clients);
         node.Top.Connections.Add(counters.Sampling.Connections);
         help = new HelpPage(settings);
+        applications = new ApplicationEndpoint(node);
         var watched = new WatchedValues(node.Router, settings.Memory.Part(MemoryBudgets.WatchedValues), node.Clients);
         watch = new WatchEndpoint(router, counters.Watches, watched, new WatchListing(node.Router, settings.ForwardTimeout));
         openApi = new OpenApiPage(settings);
@@ -244,11 +246,14 @@ internal sealed partial class Dispatcher
             case "/access/me" when node.Access is null:
                 return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown,
                     "authentication is off: this node has no users, no password and no cluster key");
+            case ApplicationEndpoint.Path: return applications.AnswerAsync(context, grant, target.Path, target.Query);
             case "/access" or "/access/me": return AnswerAccess(context, target, grant);
             default:
                 if (RedisPath.Of(target.Path) is not null && ForwardedHop.CountOf(context) == 0) // nodes forward commands, not these
                     return OriginRule.CheckCommands(context) ?? AnswerCommands(context, grant);
                 if (target.Path.StartsWith("/access/", StringComparison.Ordinal)) return AnswerAccess(context, target, grant);
+                if (target.Path.StartsWith(ApplicationEndpoint.Path + "/", StringComparison.Ordinal))
+                    return applications.AnswerAsync(context, grant, target.Path, target.Query);
                 if (target.Path.StartsWith(UiPage.FilePrefix, StringComparison.Ordinal)) return UiPage.AnswerFileAsync(context, target.Path[UiPage.FilePrefix.Length..]);
                 return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown,
                     "unknown path. Use /key/{key} for keys, or GET / for an overview of the API");

@@ -81,6 +81,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
             session.IsOverHttp = true;
             session.Mark = mark; // a worker pops a job with one request, and puts it back with the next
             if (login is not null) session.Login.LogInAs(login);
+            session.FollowLogin();
         });
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         memory.Dispose();

@@ -48,6 +48,7 @@ public sealed partial class Rehearsal
             return FlushEnd.Marked;
         }
 
+        if (wanted.First >= Databases.Count && Store.FeatureLevel < FeatureLevels.Tenth) return FlushEnd.NotDone; // it has no such effect
         if (!TakesLargeCommands || records > (Limits?.LongTime.TotalSeconds * FlushedPerSecond ?? int.MaxValue)) return FlushEnd.NotDone;
         if (records > 0) WriteFlush(EffectKind.Flush, own, (int)records);
         return FlushEnd.Deleted;

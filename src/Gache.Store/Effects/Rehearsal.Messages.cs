@@ -44,7 +44,8 @@ public sealed partial class Rehearsal
     /// <summary>Unlike a message, an event is taken when disk space is short. A removal must work then.</summary>
     private void AddEvent(KeyEvents kind, ReadOnlySpan<byte> name, int slot, ReadOnlySpan<byte> key)
     {
-        if ((Events & kind) != 0) AddMessage(slot, EventTopic.Write(Events, name, stackalloc byte[EventTopic.MaxBytes]), key);
+        KeyEvents wanted = Store.EventsOf(key);
+        if ((wanted & kind) != 0) AddMessage(slot, EventTopic.Write(wanted, name, stackalloc byte[EventTopic.MaxBytes]), key);
     }
 
     private void AddMessage(int slot, ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message)

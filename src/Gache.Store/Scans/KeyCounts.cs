@@ -17,3 +17,15 @@ public sealed record CountedKeys(long Keys, SlotSet Slots);
 /// <param name="Keys">The number of keys.</param>
 /// <param name="ExpiringKeys">The number of those that expire.</param>
 public readonly record struct DatabaseSize(int Database, long Keys, long ExpiringKeys);
+
+/// <summary>The size of an application in one store. It includes the keys of slots that are being imported or cleaned.</summary>
+/// <param name="Bytes">The memory of its keys with their items.</param>
+/// <param name="Databases">Its databases that have keys.</param>
+public sealed record ApplicationSize(long Bytes, IReadOnlyList<DatabaseSize> Databases)
+{
+    /// <summary>The sizes in a store without keys of applications.</summary>
+    public static IReadOnlyDictionary<int, ApplicationSize> None { get; } = new Dictionary<int, ApplicationSize>();
+
+    /// <summary>The number of its keys.</summary>
+    public long Keys => Databases.Sum(static one => one.Keys);
+}

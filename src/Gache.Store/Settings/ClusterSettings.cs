@@ -16,8 +16,10 @@ public sealed class ClusterSettings
     /// <summary>The bytes of the settings that feature level 4 has.</summary>
     internal const int FixedBytes = FixedCount * 16;
 
+    /// <summary>The most bytes of a value. The longest list of <c>--evict</c> fits.</summary>
+    internal const int MaxValueBytes = 128 * 1024;
+
     private const int FixedCount = (int)SettingId.MaxTrackedKeys + 1;
-    private const int MaxValueBytes = 128 * 1024; // the longest list of --evict fits
     private const long NoValue = long.MinValue;
 
     private readonly SortedDictionary<SettingId, Setting> all;
@@ -98,7 +100,10 @@ public sealed class ClusterSettings
     }
 
     /// <summary>Returns the settings that the log of a shard of this feature level can hold.</summary>
-    public ClusterSettings ForLevel(uint level) => level >= FeatureLevels.Fifth ? this : Only(static id => (int)id < FixedCount);
+    public ClusterSettings ForLevel(uint level) =>
+        level >= FeatureLevels.Tenth ? this
+        : level >= FeatureLevels.Fifth ? Only(static id => id != SettingId.Applications)
+        : Only(static id => (int)id < FixedCount);
 
     /// <summary>Returns the settings that a backup holds. The options of a restored cluster come from its own command line.</summary>
     /// <remarks>
@@ -107,6 +112,7 @@ public sealed class ClusterSettings
     /// </remarks>
     public ClusterSettings ForBackup() => Only(id =>
         id is not (SettingId.LastBackup or SettingId.MaxStoreBytes or SettingId.Evict or SettingId.Founders or SettingId.Archive)
+        && id != SettingId.Applications // nodes derive it from the restored users
         && (!ClusterOption.IsOption(id) || (id == SettingId.OverflowOption && ClusterOption.OverflowIn(this) is not null)));
 
     /// <summary>Returns some of the settings. That is this object if none is left out.</summary>

@@ -86,6 +86,9 @@ public enum SettingId
     /// <summary><see cref="SettingValues.HasLegacySearch"/>, as 1 or 0.</summary>
     LegacySearch = 53,
 
+    /// <summary>The <see cref="ApplicationTable"/>. It needs feature level 10.</summary>
+    Applications = 60,
+
     /// <summary>The first of 32 ids for Redis's tuning of encodings. Clients only read these numbers back.</summary>
     FirstOfEncodings = 64,
 

@@ -71,6 +71,9 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     /// <summary>The keys that a flush has hidden.</summary>
     public FlushedKeys Flushed { get; } = new();
 
+    /// <summary>The memory of each application.</summary>
+    public ApplicationBytes Applications { get; } = new();
+
     /// <summary>The running snapshot, or null. It is called before each change of a record.</summary>
     public SnapshotCapture? Capture { get; set; }
 
@@ -340,6 +343,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         Array.Clear(slotBytes);
         Reserved.Clear();
         Flushed.Clear();
+        Applications.Clear();
         Checksum = 0;
         (KeyCount, ItemCount) = (0, 0);
         (IdempotencyCount, IdempotencyValueBytes) = (0, 0);
@@ -431,6 +435,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         if (IsRehearsing) RehearsedChecksum += record.LocalChecksumIn(slot);
         else AddChecksum(slot, record.ChecksumIn(slot));
         slotBytes[(uint)slot % Slot.Count] += BytesOf(record);
+        if (Trees.IsOfKeys(slot) && ReservedKeys.IsReserved(record.Key)) Applications.Count(record, 1);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes += record.Value.Length;
         if (Flushed.Exist) Flushed.Count(slot, record, 1);
         if (!record.MayExpire) return;
@@ -444,6 +449,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         if (IsRehearsing) RehearsedChecksum -= record.LocalChecksumIn(slot);
         else AddChecksum(slot, UInt128.Zero - record.ChecksumIn(slot));
         slotBytes[(uint)slot % Slot.Count] -= BytesOf(record);
+        if (IsReserved(slot, key)) Applications.Count(record, -1);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
         if (Flushed.Exist) Flushed.Count(slot, record, -1);
         if (record.Flags == 0) return default;

@@ -30,6 +30,9 @@ namespace Gache.Server.Tests.Contract;
 [StartsFirst]
 public sealed class DocumentedRequestsTests
 {
+    /// <summary>The requests that <c>ApplicationTests</c> carries out.</summary>
+    private const string OneApplication = "/apps/{name}";
+
     /// <summary>The codes that show that a server does not understand its own document.</summary>
     private static readonly string[] Misunderstood =
     [
@@ -64,7 +67,8 @@ public sealed class DocumentedRequestsTests
     ];
 
     /// <summary>The users of the node: one who asks, and one who is asked about.</summary>
-    private static AccessDocument Users => AccessDocument.Empty.With("root", UserWith("root")).With("shop", UserWith("shop"));
+    private static AccessDocument Users => AccessDocument.Empty.With("root", UserWith("root")).With("shop", UserWith("shop"))
+        .With(new Application(new(1, "billing")) { IsRemoved = true });
 
     [Fact]
     public async Task The_server_takes_and_answers_every_request_as_its_document_says()
@@ -75,8 +79,9 @@ public sealed class DocumentedRequestsTests
         var wrong = new List<string>();
         foreach ((string path, string method, JsonElement operation) in document.Operations)
         {
-            // The first needs the cluster's key. The others need a waiting node, which InitFromTests has.
-            bool isCarriedOut = (method, path) is ("POST", "/access") || path.StartsWith(RestoreEndpoint.Path, StringComparison.Ordinal);
+            // The first needs the cluster's key. The others need a waiting node, which InitFromTests has, or a real shard.
+            bool isCarriedOut = (method, path) is ("POST", "/access") || path.StartsWith(RestoreEndpoint.Path, StringComparison.Ordinal)
+                || path == OneApplication;
             foreach (DocumentedRequest request in RequestsOf(node, path, method, operation))
             {
                 await node.AskAsync("POST", "/key/greeting", body: "5"); // an earlier request may have changed it
@@ -96,6 +101,7 @@ public sealed class DocumentedRequestsTests
         Mark(shape, document, FullTop(), wrong, "/top");
         wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys, .. FieldsOfRules])
             .Except(FieldsOfBacklogs)
+            .Where(field => !field.Contains(OneApplication, StringComparison.Ordinal))
             .Except(RestoreForms.OfReport.Select(field => $"GET {RestoreEndpoint.Path} 200.{field.Name}"))
             .Select(field => $"{field} is in the document, but in no answer"));
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));

@@ -129,11 +129,11 @@ public sealed partial class MonitorTests
         ReadOnlyMemory<byte> page = feed.Read([], clock);
         for (int added = 0, seen = 0; added < 1_000;)
         {
-            for (int i = 0; i < 100; i++) feed.Add(added++, "lua", RespArgs.Of(new byte[250].AsMemory()));
+            for (int i = 0; i < 100; i++) feed.Add(0, $"{added++}", RespArgs.Of(new byte[250].AsMemory()));
             while ((page = feed.Read(page.Span, clock)).Length > MonitorPosition.Bytes)
             {
                 foreach (string line in Encoding.ASCII.GetString(page.Span[MonitorPosition.Bytes..^2]).Split("\r\n"))
-                    Assert.Equal($"+0000000000.000000 [{seen++} lua] \"{string.Concat(Enumerable.Repeat(@"\x00", 250))}\"", line);
+                    Assert.Equal($"+0000000000.000000 [0 {seen++}] \"{string.Concat(Enumerable.Repeat(@"\x00", 250))}\"", line);
             }
 
             Assert.Equal(added, seen);

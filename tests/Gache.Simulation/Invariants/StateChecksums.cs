@@ -11,6 +11,7 @@ internal sealed class StateChecksums
     /// <summary>Checks a store right after it applied an entry.</summary>
     public Violation? See(KeyValueStore store, string who)
     {
+        if (ApplicationRecount.See(store, who) is { } miscounted) return miscounted;
         if (known.TryAdd(store.AppliedIndex, (store.Checksum, who))) return null;
         (UInt128 checksum, string other) = known[store.AppliedIndex];
         return checksum == store.Checksum

@@ -28,6 +28,9 @@ internal static class RedisCounts
     public const string ResumedScans = "listings that went on after an error";
     public const string Subscriptions = "subscribed connections that got all messages";
     public const string Revocations = "revocations by ACL that were checked at once";
+
+    /// <summary>An application has looked for a key that it had written.</summary>
+    public const string ApplicationChecks = "keys of applications that were checked";
     public const string SettingChanges = "changes by CONFIG SET that were checked at once";
     public const string Evictions = "evictions";
     public const string Invalidations = "invalidated keys";

@@ -64,6 +64,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.ColdValues)) workloads.Add(new ColdJobs(this, random.Fork()));
         if (world.Has(Features.ColdValues)) Keys = [.. Keys, ColdJobs.Tag];
         if (world.HasLargeFlushes) workloads.Add(new SweptFlushes(this, random.Fork()));
+        if (world.HasApplications) workloads.AddRange(Enumerable.Repeat(new Tenants(this, random.Fork()), 3));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
         if (world.Has(Features.NodeCommands))
         {

@@ -28,6 +28,9 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     /// <summary>The address of the node.</summary>
     public string At => at;
 
+    /// <summary>True if the requests are encrypted.</summary>
+    public bool UsesTls => login is { IsClearText: false };
+
     /// <summary>The options and the origin with which curl reaches the node. They have no secret.</summary>
     /// <remarks>curl cannot log in with the cluster's key, so a user's file stands in its place.</remarks>
     public string CurlTarget

@@ -273,6 +273,17 @@ internal sealed record RightsRequest(string[] Read, string[] Write, bool Observe
 /// <summary>The body of <c>POST /access/NAME/tokens</c>.</summary>
 internal sealed record TokenRequest(string? Ttl, string? Password = null);
 
+/// <summary>An application, as <c>/apps</c> shows it. Only the list has its figures, and only a change its password.</summary>
+internal sealed record AppJson(
+    [property: JsonRequired] string Name, int Passwords, bool Removing, string? Password, string? Warning,
+    long Keys, long UsedBytes, long OpenConnections, long Calls, long Refusals, long RunMicroseconds);
+
+/// <summary>The answer to <c>GET /apps</c>.</summary>
+internal sealed record AppsJson([property: JsonRequired] AppJson[] Applications);
+
+/// <summary>The changes of an application. Null leaves a thing as it is.</summary>
+internal sealed record AppRequest(bool? Rotate = null, bool? RevokeOld = null);
+
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
@@ -303,6 +314,9 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 [JsonSerializable(typeof(UserJson))]
 [JsonSerializable(typeof(RightsRequest))]
 [JsonSerializable(typeof(TokenRequest))]
+[JsonSerializable(typeof(AppJson))]
+[JsonSerializable(typeof(AppsJson))]
+[JsonSerializable(typeof(AppRequest))]
 [JsonSerializable(typeof(ProgressJson))]
 [JsonSerializable(typeof(ReplaceJson))]
 [JsonSerializable(typeof(RemoveJson))]

@@ -301,7 +301,8 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
         }
     }
 
-    private static Task RefuseMethod(HttpContext context, string allowed)
+    /// <summary>Answers a request whose path takes other methods.</summary>
+    public static Task RefuseMethod(HttpContext context, string allowed)
     {
         context.Response.Headers.Allow = allowed;
         return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, $"this path takes {allowed}");

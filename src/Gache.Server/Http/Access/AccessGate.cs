@@ -31,6 +31,10 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         "this node has just started, and has not yet loaded the permissions from the shard that stores them. "
         + "Try again, or log in with the cluster key (--as)");
 
+    private static readonly Declined NotForApplications = new(
+        ProblemTable.Forbidden,
+        $"the login of an application works only for Redis commands. Send them to POST {RedisPath.Root}, or use a Redis client");
+
     /// <summary>Checks the rights of a request.</summary>
     /// <param name="context">The request.</param>
     /// <param name="path">Its path.</param>
@@ -60,6 +64,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         if (fault is null && grant.IsAnonymous && needs != Rights.None) log()?.CountAnonymous(); // probes never log in
         logins.Required?.CountUse(grant);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
+        if (grant.Application != 0 && needs != Rights.None && RedisPath.Of(path) is null) return Refuse(context, login, NotForApplications);
         if (grant == Grant.Nobody && needs != Rights.None) return Refuse(context, login, Refused.NoPassword);
         if ((needs & ~(Rights.Read | Rights.Write)) != 0)
         {

@@ -741,6 +741,7 @@ internal static class Operations
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X DELETE ADDRESS/access/shop/tokens/3f9ac1d2",
         },
+        .. ApplicationOperations.All(OfAccess),
         .. Read("/nodes", Rights.None, Cluster, "List the addresses of all nodes, for clients", [],
             [new(200, "the nodes", new Content(Json, "the nodes",
                 new("cluster", "string", "the cluster's id") { IsRequired = true },
@@ -941,7 +942,10 @@ internal static class Operations
         new("members", "object", "the API address of each member of the node's shard, by member id"));
 
     /// <summary>Describes a page that is only read: GET, and HEAD without the body.</summary>
-    private static ApiOperation[] Read(string path, Rights needs, string group, string summary, IReadOnlyList<Parameter> parameters, ApiAnswer[] answers, Problem[] problems, string curl) =>
+    /// <summary>Returns the rows of GET and HEAD for a path.</summary>
+    public static ApiOperation[] Read(
+        string path, Rights needs, string group, string summary, IReadOnlyList<Parameter> parameters, ApiAnswer[] answers,
+        Problem[] problems, string curl) =>
     [
         new("GET", path, needs, group, summary) { Parameters = parameters, Answers = answers, Problems = problems, Curl = curl },
         new("HEAD", path, needs, group, summary + ", without the body") { Parameters = parameters, Answers = [.. answers.Select(answer => answer with { Body = null })], Problems = problems },

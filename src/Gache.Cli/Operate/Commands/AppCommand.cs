@@ -1,0 +1,151 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Terminals;
+using Gache.Primitives;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The command <c>gache app</c>: adds, lists, changes and removes applications.</summary>
+internal sealed class AppCommand
+{
+    private const string Path = "/apps";
+
+    private readonly Terminal terminal;
+    private readonly TimeProvider clock;
+    private readonly ClusterOptions cluster = new();
+    private readonly Argument<string> name = new("NAME") { Description = "The name of the application, which is also its user name" };
+    private readonly Option<bool> rotate = new("--rotate") { Description = "Prints a second password. The present one stays valid" };
+    private readonly Option<bool> revokeOld = new("--revoke-old") { Description = "Revokes the older password, and ends its connections" };
+    private readonly Option<bool> yes = new("--yes") { Description = "Removes without asking" };
+
+    private AppCommand(Terminal terminal, TimeProvider clock) => (this.terminal, this.clock) = (terminal, clock);
+
+    /// <summary>Creates the command with all its subcommands.</summary>
+    public static Command Create(Terminal terminal, TimeProvider clock) => new AppCommand(terminal, clock).Create();
+
+    private static string Number(long count) => count.ToString("N0", CultureInfo.InvariantCulture);
+
+    private static string[] RowOf(AppJson app, long allMicroseconds) =>
+    [
+        Printable.Line(app.Name), ByteSize.Describe(app.UsedBytes), Number(app.Keys), Number(app.OpenConnections), Number(app.Calls),
+        Number(app.Refusals), $"{Number(100 * app.RunMicroseconds / Math.Max(1, allMicroseconds))} %",
+        app.Removing ? "removal unfinished: run gache app remove" : app.Passwords switch
+        {
+            0 => "no password: run gache app add", 1 => "", _ => "two passwords",
+        },
+    ];
+
+    private Command Create() => new(
+        "app",
+        "Adds and changes applications. Each sees a Redis server of its own.\n"
+        + "An application has its own password, databases 0 to 15 and channels. The nodes need --requirepass or a cluster key.\n"
+        + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
+    {
+        Subcommand("add", "Adds an application, and prints its URL with the password. A repeat changes no password",
+            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Put, cancel), name)
+            .WithExamples("gache app add shop"),
+        Subcommand("list", "Lists the applications with their memory, keys, connections and commands", ListAsync)
+            .WithExamples("gache app list"),
+        Subcommand("set", "Changes an application while it runs",
+            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Patch, cancel), name, rotate, revokeOld)
+            .WithExamples("gache app set shop --rotate"),
+        Subcommand("remove", "Removes an application with all its keys", RemoveAsync, name, yes).WithExamples("gache app remove shop"),
+    };
+
+    private Command Subcommand(
+        string subcommand, string description, Func<ParseResult, ClusterClient, CancellationToken, Task<int>> act, params Symbol[] symbols)
+    {
+        Command command = cluster.AddTo(new Command(subcommand, description), symbols);
+        command.SetAction(async (parse, cancel) =>
+        {
+            if (cluster.Read(parse, out ClusterTarget target) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);
+            using ClusterClient client = await ClusterClient.OpenAsync(target).ConfigureAwait(false);
+            return await act(parse, client, cancel).ConfigureAwait(false);
+        });
+        return command;
+    }
+
+    private async Task<int> ChangeAsync(ParseResult parse, ClusterClient client, HttpMethod method, CancellationToken cancel)
+    {
+        bool adds = method == HttpMethod.Put;
+        var change = new AppRequest(!adds && parse.GetValue(rotate) ? true : null, !adds && parse.GetValue(revokeOld) ? true : null);
+        if (!adds && change == new AppRequest()) return terminal.Refuse(ToolExitCode.Usage, "give an option to change, such as --rotate");
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(change, Wire.Default.AppRequest);
+        Reply reply = await client.SendAsync(new Request(method, PathOf(parse), body), cancel).ConfigureAwait(false);
+        if (reply.Read(Wire.Default.AppJson) is not { } app || !reply.IsSuccess) return Refuse(reply);
+        if (app.Warning is { } warning) await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
+
+        string scheme = client.UsesTls ? "rediss" : "redis";
+        if (terminal.IsJson) terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
+        else if (app.Password is { } password)
+            await terminal.Output.WriteLineAsync(Printable.Line($"{scheme}://{app.Name}:{password}@{client.At}")).ConfigureAwait(false);
+
+        string note = app.Password is null
+            ? adds ? $"{app.Name} exists and keeps its password. To get another, run gache app set {app.Name} --rotate" : "changed"
+            : app.Passwords == 1 ? "Keep this URL: the password is shown only once"
+            : $"The older password still works. When no client uses it, run gache app set {app.Name} --revoke-old";
+        await terminal.Errors.WriteLineAsync(Printable.Line(note)).ConfigureAwait(false);
+        return ToolExitCode.Done;
+    }
+
+    private async Task<int> ListAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
+    {
+        Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
+        if (reply.Read(Wire.Default.AppsJson)?.Applications is not { } all || !reply.IsSuccess) return Refuse(reply);
+        if (terminal.IsJson)
+        {
+            terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
+            return ToolExitCode.Done;
+        }
+
+        long allMicroseconds = all.Sum(static app => app.RunMicroseconds);
+        string[] head = ["NAME", "MEMORY", "KEYS", "CONNECTIONS", "CALLS", "REFUSALS", "TIME", ""];
+        string[][] rows = all.Length == 0 ? [["There are no applications"]] : [head, .. all.Select(app => RowOf(app, allMicroseconds))];
+        int[] widths = [.. rows[0].Select((_, column) => rows.Max(row => row[column].Length))];
+        foreach (string[] row in rows)
+            await terminal.Output.WriteLineAsync(string.Join("  ", row.Zip(widths, Pad)).TrimEnd()).ConfigureAwait(false);
+
+        return ToolExitCode.Done;
+
+        static string Pad(string cell, int width) => cell.PadRight(width);
+    }
+
+    private async Task<int> RemoveAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
+    {
+        string wanted = parse.GetRequiredValue(name);
+        Reply list = await client.GetAsync(Path, cancel).ConfigureAwait(false);
+        if (list.Read(Wire.Default.AppsJson)?.Applications is not { } all || !list.IsSuccess) return Refuse(list);
+        if (Array.Find(all, one => one.Name == wanted) is not { } app)
+            return terminal.Refuse(ToolExitCode.Failed, $"there is no application '{Printable.Line(wanted)}'. Run gache app list");
+
+        if (!parse.GetValue(yes))
+        {
+            string loss = $"This deletes {Number(app.Keys)} keys of {wanted}, and ends its {Number(app.OpenConnections)} connections.";
+            if (!terminal.CanAsk) return terminal.Refuse(ToolExitCode.Failed, $"nothing was removed. {loss} To do that, add --yes");
+            await terminal.Output.WriteAsync($"{loss} Remove it? [y/N] ").ConfigureAwait(false);
+            string? answer = await terminal.Input.ReadLineAsync(cancel).ConfigureAwait(false);
+            if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) return terminal.Refuse(ToolExitCode.Failed, "nothing was removed");
+        }
+
+        string before = clock.GetUtcNow().UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture);
+        Reply reply;
+        do reply = await client.SendAsync(new Request(HttpMethod.Delete, PathOf(parse), []), cancel).ConfigureAwait(false);
+        while (reply.Status == (int)HttpStatusCode.Accepted);
+
+        if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, $"{reply.Words}. Repeat the command to finish the removal");
+        string restorePoint = app.Removing ? "" : $" The last restore point with its keys is {before}, by this machine's clock";
+        await terminal.Errors.WriteLineAsync($"{wanted} is removed.{restorePoint}").ConfigureAwait(false);
+        return ToolExitCode.Done;
+    }
+
+    private int Refuse(Reply reply) => reply.IsSuccess
+        ? terminal.Refuse(ToolExitCode.Failed, $"{reply.From} does not answer like a gache node: check the address")
+        : terminal.Refuse(reply.ExitCode, reply.Words);
+
+    private string PathOf(ParseResult parse) => $"{Path}/{Uri.EscapeDataString(parse.GetRequiredValue(name))}";
+}

@@ -1,0 +1,68 @@
+using System.Globalization;
+using System.Text.Json;
+using Gache.Primitives.Keys;
+using Gache.Store.Settings;
+
+namespace Gache.Node.Access;
+
+/// <summary>A login with databases and channels of its own, as the <see cref="AccessDocument"/> has it. It is immutable.</summary>
+/// <param name="Options">The part that the shards need.</param>
+internal sealed record Application(ApplicationOptions Options)
+{
+    /// <summary>Describes valid names, for messages.</summary>
+    public const string NameForm =
+        "an application's name has 1 to 64 letters, digits, '-', '_' or '.', begins with a letter, and is not 'default' or 'anyone'";
+
+    /// <summary>The most applications of a cluster.</summary>
+    public const int MaxCount = 1_000;
+
+    private const int MaxNameLength = 64;
+    private const string EntryPrefix = "application ";
+
+    /// <summary>The rights of every application. They count only within its own databases and channels.</summary>
+    public static AccessUser Rights { get; } = new() { Read = [[]], Write = [[]] };
+
+    /// <summary>The id. No later application gets it again, so none finds the keys of an earlier one.</summary>
+    public int Id => Options.Id;
+
+    /// <summary>The name.</summary>
+    public string Name => Options.Name;
+
+    /// <summary>The SHA-256 of each password, the oldest first. There are two during a rotation.</summary>
+    public IReadOnlyList<string> PasswordHashes { get; init; } = [];
+
+    /// <summary>True from the beginning of its removal until all its keys are deleted. It has no password then.</summary>
+    public bool IsRemoved { get; init; }
+
+    /// <summary>Returns true if an application may have this name. It needs no escapes in a URL.</summary>
+    public static bool IsName(string name) =>
+        name is { Length: > 0 and <= MaxNameLength } and not (Passwords.DefaultUser or AccessDocument.Anyone)
+        && char.IsAsciiLetter(name[0]) && name.All(static one => char.IsAsciiLetterOrDigit(one) || one is '-' or '_' or '.');
+
+    /// <summary>Returns the name under which an application stands among users. It has a blank, so no user can have it.</summary>
+    public static string EntryOf(int id) => string.Create(CultureInfo.InvariantCulture, $"{EntryPrefix}{id}");
+
+    /// <summary>Returns the id in a name of <see cref="EntryOf"/>; null for the name of a user.</summary>
+    public static int? IdIn(string entry) => entry.StartsWith(EntryPrefix, StringComparison.Ordinal)
+        && int.TryParse(entry.AsSpan(EntryPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int id) ? id : null;
+
+    /// <summary>Reads what <see cref="Write"/> wrote. Throws as the members of <see cref="JsonElement"/> do.</summary>
+    public static Application Read(JsonElement json) =>
+        new(ApplicationOptions.Parse(json.GetProperty("options"u8).GetString() ?? "") ?? throw new FormatException())
+        {
+            PasswordHashes = [.. json.GetProperty("sha256"u8).EnumerateArray().Select(static hash => hash.GetString() ?? "")],
+            IsRemoved = json.TryGetProperty("removed"u8, out _),
+        };
+
+    /// <summary>Writes the stored form.</summary>
+    public void Write(Utf8JsonWriter json)
+    {
+        json.WriteStartObject();
+        json.WriteString("options"u8, Options.ToString());
+        json.WriteStartArray("sha256"u8);
+        foreach (string hash in PasswordHashes) json.WriteStringValue(hash);
+        json.WriteEndArray();
+        if (IsRemoved) json.WriteBoolean("removed"u8, true);
+        json.WriteEndObject();
+    }
+}

@@ -1,0 +1,157 @@
+using Gache.Node.Access;
+using Gache.Node.Batches;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Node.Requests;
+using Gache.Node.Scans;
+using Gache.Node.Settings;
+using Gache.Primitives;
+using Gache.Primitives.Keys;
+using Gache.Replication.Node;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Scans;
+using Gache.Store.Settings;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Applications;
+
+/// <summary>Adds, changes and removes applications. Each change can be repeated. See DESIGN.md.</summary>
+/// <param name="settings">The node's options.</param>
+/// <param name="keeper">Stores the applications.</param>
+/// <param name="log">Records each change.</param>
+/// <param name="router">Finds the leaders.</param>
+/// <param name="nodes">Asks all nodes.</param>
+/// <param name="exchange">Brings the applications' options to the shards.</param>
+/// <param name="shard">Returns this node's shard, or null while the node starts.</param>
+internal sealed class ApplicationChanges(
+    ApiSettings settings, AccessKeeper keeper, AccessLog log, Router router, AllNodes nodes, SettingsExchange exchange, Func<IShard?> shard)
+{
+    /// <summary>The answer for a name that no application has.</summary>
+    public static readonly Declined Unknown =
+        new(ProblemTable.UserUnknown, "there is no application with this name. Run gache app list to see all applications");
+
+    /// <summary>A change waits this long for the shards. One request of a removal deletes keys for as long.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    private static readonly Declined Unconfirmed = new(
+        ProblemTable.Timeout, "the change is stored, but some shards did not confirm it in time. They apply it when they answer again");
+
+    /// <summary>Returns the setting that brings the applications of a document to the shards; null if it would be too large.</summary>
+    public static ClusterSettings? SettingOf(AccessDocument document) =>
+        ApplicationTable.SettingOf(document.Applications.Select(static one => one.Options), document.Number);
+
+    /// <summary>Adds an application, or changes the options of the one with this name. It changes no working password.</summary>
+    /// <param name="caller">The client.</param>
+    /// <param name="name">The name.</param>
+    /// <param name="password">The password, if the application has none yet.</param>
+    /// <param name="configure">Sets the options.</param>
+    public async Task<ChangedApplication> AddAsync(Operator caller, string name, string password, Func<Application, Application> configure)
+    {
+        if (WhyNoneCanBeAdded() is { } obstacle) return new(null, obstacle);
+        return await StoreAsync(caller, document =>
+        {
+            Application? present = document.FindApplication(name);
+            if (present is { IsRemoved: true }) return Refuse($"'{name}' is not completely removed yet. Run gache app remove {name} first");
+            if (present is null && document.Users.ContainsKey(name)) return Refuse($"a user has the name '{name}'. Choose another name");
+            if (present is null && document.Applications.Count >= Application.MaxCount)
+                return Refuse($"a cluster can have at most {Application.MaxCount} applications");
+            if (present is null && document.LastApplicationId == Databases.MaxApplication)
+                return Refuse($"this cluster has used all {Databases.MaxApplication} ids of applications");
+
+            Application next = configure(present ?? new Application(new(document.LastApplicationId + 1, name)));
+            return new(next.PasswordHashes.Count > 0 ? next : next with { PasswordHashes = [AccessRules.HashOf(password)] }, null);
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>Changes an application. The function may be called several times.</summary>
+    public Task<ChangedApplication> ChangeAsync(Operator caller, string name, Func<Application, ChangedApplication> change) => StoreAsync(
+        caller, document => document.FindApplication(name) is { IsRemoved: false } present ? change(present) : new(null, Unknown));
+
+    /// <summary>Returns an application with a further password. The present one stays valid, so its clients can change over.</summary>
+    public static ChangedApplication Rotate(Application present, string password) => present.PasswordHashes.Count >= Passwords.MaxCount
+        ? Refuse($"'{present.Name}' has two passwords. When no client uses the older one, run gache app set {present.Name} --revoke-old")
+        : new(present with { PasswordHashes = [.. present.PasswordHashes, AccessRules.HashOf(password)] }, null);
+
+    /// <summary>Ends the logins of an application, deletes its keys, and then forgets it. Call it until it is complete.</summary>
+    /// <returns>Whether no trace of it is left, and why the removal has stopped, or null.</returns>
+    public async Task<(bool IsComplete, Declined? Why)> RemoveAsync(Operator caller, string name)
+    {
+        ChangedApplication marked = await StoreAsync(caller, document => document.FindApplication(name) is { } present
+            ? new(present with { IsRemoved = true, PasswordHashes = [] }, null)
+            : new(null, Unknown)).ConfigureAwait(false);
+        if (marked.Why is not null || marked.Application is not { Id: var id }) return (false, marked.Why);
+        if (shard() is not { } own) return (false, new(ProblemTable.NotServing, "the node is starting"));
+
+        using var late = new CancellationTokenSource(Timeout, router.Time);
+        var work = new ManyWork(router, settings.ForwardTimeout);
+        for (int number = 0; number < Databases.Count; number++)
+        {
+            byte[] prefix = Databases.PrefixOf(Databases.Of(id, number)).ToArray();
+            var deletion = new PrefixDeletion(
+                caller.Permit, work, router, own, prefix, ScanPosition.Start, Slot.Count - 1, hidesFailovers: true);
+            while (!deletion.IsComplete)
+            {
+                if (late.IsCancellationRequested && deletion.Deleted > 0) return (false, null);
+                if (await deletion.ContinueAsync(CancellationToken.None).ConfigureAwait(false) is { } stop) return (false, stop.Declined);
+                await router.Yield(); // a lone member answers at once, and other clients need this thread
+            }
+        }
+
+        (_, Declined? why) = await keeper.ChangeAsync(document => (document.WithoutApplication(id), null)).ConfigureAwait(false);
+        return (why is null, why);
+    }
+
+    private static ChangedApplication Refuse(string why) => new(null, new Declined(ProblemTable.BodyMalformed, why));
+
+    private Declined? WhyNoneCanBeAdded() =>
+        settings.Saves is not null || settings.ConfiguredUsers is not null
+            ? new(ProblemTable.PathUnknown, "gache redis-server has no applications. Start the node as gache")
+        : keeper.HasOpenDefault
+            ? new(ProblemTable.PathUnknown,
+                "applications need a cluster with a password, or any client could reach their keys. "
+                + "First restart each node with --requirepass-file FILE or --cluster-key FILE")
+        : !keeper.KnowsLevels() ? new(ProblemTable.NotServing, "this node does not know the cluster's feature level yet: try again")
+        : keeper.IsBelowLevel(FeatureLevels.Tenth)
+            ? new(ProblemTable.MemberTooOld with { IsRetryable = false },
+                "applications need this version of gache on all nodes. Upgrade the nodes, then run 'gache cluster upgrade'")
+        : null;
+
+    /// <summary>Stores one application. Returns when the living nodes have its passwords, and the shards its options.</summary>
+    private async Task<ChangedApplication> StoreAsync(Operator caller, Func<AccessDocument, ChangedApplication> change)
+    {
+        (Application? before, Application? after) = (null, null);
+        (ulong revision, Declined? why) = await keeper.ChangeAsync(document =>
+        {
+            if (caller.Permit.Ended.IsCancellationRequested) return (null, EndedRights.Of(caller.Permit));
+            (after, Declined? declined) = change(document);
+            if (after is null) return (null, declined);
+            before = document.FindApplication(after.Name);
+            AccessDocument next = document.With(after);
+            return SettingOf(next) is null
+                ? (null, new Declined(ProblemTable.ValueTooLarge, "the options of all applications together are too long"))
+                : (next, null);
+        }).ConfigureAwait(false);
+        if (why is not null) return new(null, why);
+        log.Changed(caller.Grant, caller.Address, before, after!);
+
+        var body = new ByteWriter();
+        body.WriteUInt64(revision);
+        await nodes.AskAsync(NodeQuestion.AwaitUsers, body.WrittenMemory).ConfigureAwait(false);
+        long began = router.Time.GetTimestamp();
+        bool isSpread = keeper.Revision >= revision
+            && await exchange.SpreadAsync(() => Timeout - router.Time.GetElapsedTime(began)).ConfigureAwait(false);
+        return new(after, isSpread ? null : Unconfirmed);
+    }
+}
+
+/// <summary>The client that changes an application.</summary>
+/// <param name="Grant">Its login, for the log.</param>
+/// <param name="Permit">Its right to the change.</param>
+/// <param name="Address">Its address, for the log.</param>
+internal sealed record Operator(Grant Grant, Permit Permit, string Address);
+
+/// <summary>The outcome of a change.</summary>
+/// <param name="Application">The application after the change; null if the change was not stored.</param>
+/// <param name="Why">Why it was not stored, or why it may not be in force everywhere; else null.</param>
+internal sealed record ChangedApplication(Application? Application, Declined? Why);

@@ -1,0 +1,79 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Applications;
+using Gache.Node.Commands;
+using Gache.Store;
+using Gache.Store.Eviction;
+using Gache.Store.Settings;
+
+namespace Gache.Redis.Admin;
+
+/// <summary>The settings as an application sees them. It can change only its own keyspace notifications.</summary>
+internal static class ApplicationConfig
+{
+    private const int MaxLetters = 64;
+
+    private static readonly SettingRow Events = SettingTable.Of(SettingId.Events);
+
+    /// <summary>Returns the application of a session, from this node's copy; null for other sessions, and after its removal.</summary>
+    public static Application? Of(RedisSession session) => Of(session.Host, session.Application);
+
+    /// <summary>Returns an application from this node's copy; null if there is none with this id.</summary>
+    public static Application? Of(RedisHost host, int id) => host.Access?.Rules?.Document.FindApplication(id);
+
+    /// <summary>Returns the rows of CONFIG GET, with the application's own values in place of the cluster's.</summary>
+    public static IEnumerable<ConfigRow> RowsOf(RedisSession session, IEnumerable<ConfigRow> ofCluster)
+    {
+        ApplicationOptions options = Of(session)?.Options ?? new(session.Application, "");
+        ConfigRow[] own =
+        [
+            new(Events.Names[0], KeyEventLetters.Of(options.Events)),
+            new("maxmemory", $"{MemoryLimitOf(session.Host)}"),
+            new(ConfigTable.Policy, CacheKeys.NoPolicy),
+        ];
+        return ofCluster.ExceptBy(own.Select(static row => row.Name), static row => row.Name).Concat(own);
+    }
+
+    /// <summary>Returns the most memory that an application's keys may have in this node's shard, in bytes.</summary>
+    public static long MemoryLimitOf(RedisHost host) => host.Shard?.Status.MaxStoreBytes ?? 0;
+
+    /// <summary>Answers CONFIG SET.</summary>
+    public static async Task SetAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        RespError? error = session.Login.Identify(out Grant grant);
+        KeyEvents events = KeyEvents.None;
+        if ((error ?? Read(args, grant.Name, out events)) is { } wrong)
+        {
+            reply.Error(wrong);
+            return;
+        }
+
+        // Spring Session sends this at each start, and the same value needs no write.
+        bool isStored = ApplicationTable.None.After(session.Host.Live.Stored).Find(grant.Application)?.Events == events;
+        if (isStored && Of(session)?.Options.Events == events)
+        {
+            reply.Ok();
+            return;
+        }
+
+        ChangedApplication changed = await session.Host.Node.Applications.ChangeAsync(
+            new Operator(grant, grant.Present, session.Details.Address), grant.Name,
+            present => new(present with { Options = present.Options with { Events = events } }, null)).ConfigureAwait(false);
+        if (changed.Why is { } why) reply.Error(RedisErrors.Of(why), why.IsUnknown);
+        else reply.Ok();
+    }
+
+    private static RespError? Read(in RespArgs args, string application, out KeyEvents events)
+    {
+        events = KeyEvents.None;
+        if (args.Count < 4 || args.Count % 2 != 0) return CommandErrors.WrongCount("CONFIG|SET");
+        if (args.Count > 4 || !args.Is(2, "NOTIFY-KEYSPACE-EVENTS"u8))
+            return $"NOPERM User {application} has no permissions to change this setting: an application can set only {Events.Names[0]}";
+
+        if (args.Span(3).Length > MaxLetters || KeyEventLetters.Parse(args.Text(3)) is not { } wanted)
+            return ConfigChange.Failed(Events.Names[0], SettingTable.WrongEvents);
+
+        events = wanted;
+        return wanted.HasFlag(KeyEvents.Misses) ? ConfigChange.NoMisses : null;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text.Json;
+using Gache.Node.Access;
+using Gache.Node.Applications;
+using Gache.Node.Problems;
+using Gache.Node.Wiring;
+using Gache.Server.Http.Cluster;
+using Gache.Server.Http.Problems;
+
+namespace Gache.Server.Http.Access;
+
+/// <summary>Answers requests for <c>/apps</c> and the paths below it, which list and change applications. Any node takes them.</summary>
+internal sealed class ApplicationEndpoint(NodeParts node)
+{
+    /// <summary>The path of the list.</summary>
+    public const string Path = "/apps";
+
+    private const int PasswordBytes = 32;
+
+    /// <summary>Answers the request. The gate has already checked its rights.</summary>
+    public Task AnswerAsync(HttpContext context, Grant grant, ReadOnlySpan<char> path, ReadOnlySpan<char> query)
+    {
+        if (ForwardedHop.CountOf(context) > 0)
+            return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, $"{Path} requests cannot be forwarded between nodes");
+        if (!query.IsEmpty) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, $"{Path} takes no parameters");
+
+        string method = context.Request.Method, name = path.Length == Path.Length ? "" : Uri.UnescapeDataString(path[(Path.Length + 1)..]);
+        if (path.Length == Path.Length)
+            return method is "GET" or "HEAD" ? ListAsync(context) : AccessEndpoint.RefuseMethod(context, "GET, HEAD");
+        if (method is not ("PUT" or "PATCH" or "DELETE")) return AccessEndpoint.RefuseMethod(context, "PUT, PATCH, DELETE");
+        if (!Application.IsName(name)) return ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, Application.NameForm);
+        var caller = new Operator(grant, ConnectionLogin.PermitOf(context), context.Connection.RemoteIpAddress?.ToString() ?? "unknown");
+        return method == "DELETE" ? RemoveAsync(context, caller, name) : ChangeAsync(context, caller, name, adds: method == "PUT");
+    }
+
+    private static void WriteOptions(Utf8JsonWriter json, Application application)
+    {
+        json.WriteString("name"u8, application.Name);
+        json.WriteNumber("passwords"u8, application.PasswordHashes.Count);
+        if (application.IsRemoved) json.WriteBoolean("removing"u8, true);
+    }
+
+    private async Task ListAsync(HttpContext context)
+    {
+        IReadOnlyCollection<Application> all = node.Access?.Rules?.Document.Applications ?? [];
+        IReadOnlyDictionary<int, ApplicationFigures> usage = await node.Usage.OfClusterAsync().ConfigureAwait(false);
+        await Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
+        {
+            json.WriteStartObject();
+            json.WriteStartArray("applications"u8);
+            foreach (Application application in all.OrderBy(static one => one.Name, StringComparer.Ordinal))
+            {
+                ApplicationFigures figures = usage.GetValueOrDefault(application.Id);
+                json.WriteStartObject();
+                WriteOptions(json, application);
+                json.WriteNumber("keys"u8, figures.Keys);
+                json.WriteNumber("usedBytes"u8, figures.Bytes);
+                json.WriteNumber("usedBytesOfFullestShard"u8, figures.MostBytes);
+                json.WriteNumber("openConnections"u8, figures.Connections);
+                json.WriteNumber("calls"u8, figures.Calls);
+                json.WriteNumber("refusals"u8, figures.Refusals);
+                json.WriteNumber("runMicroseconds"u8, figures.Microseconds);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+            json.WriteEndObject();
+        })).ConfigureAwait(false);
+    }
+
+    private async Task ChangeAsync(HttpContext context, Operator caller, string name, bool adds)
+    {
+        if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
+        var request = ApplicationRequest.Read(body, takesPasswords: !adds);
+        string password = AccessToken.Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(PasswordBytes));
+        (Application? application, Declined? why) = request.Wrong is { } wrong ? new(null, new(ProblemTable.BodyMalformed, wrong))
+            : adds ? await node.Applications.AddAsync(caller, name, password, ApplicationRequest.Configure).ConfigureAwait(false)
+            : await node.Applications.ChangeAsync(caller, name, present => request.Change(present, password)).ConfigureAwait(false);
+        if (application is null)
+        {
+            await why!.SendAsync(context).ConfigureAwait(false);
+            return;
+        }
+
+        // A stored change is answered as a success even if some shard is late. The client could never learn its password otherwise.
+        await Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
+        {
+            json.WriteStartObject();
+            WriteOptions(json, application);
+            if (application.PasswordHashes.Contains(AccessRules.HashOf(password))) json.WriteString("password"u8, password);
+            if (why?.Detail is { } warning) json.WriteString("warning"u8, warning);
+            json.WriteEndObject();
+        })).ConfigureAwait(false);
+    }
+
+    private async Task RemoveAsync(HttpContext context, Operator caller, string name)
+    {
+        (bool isComplete, Declined? why) = await node.Applications.RemoveAsync(caller, name).ConfigureAwait(false);
+        if (why is not null) await why.SendAsync(context).ConfigureAwait(false);
+        else context.Response.StatusCode = isComplete ? StatusCodes.Status204NoContent : StatusCodes.Status202Accepted;
+    }
+}

@@ -1,0 +1,93 @@
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Server.Http.Access;
+using Gache.Server.Http.Parameters;
+using static Gache.Node.Problems.ProblemTable;
+
+namespace Gache.Server.Http.Docs;
+
+/// <summary>The rows of <see cref="Operations"/> for applications.</summary>
+internal static class ApplicationOperations
+{
+    private const string Group = "Applications";
+    private const string One = ApplicationEndpoint.Path + "/{name}";
+
+    private static readonly string Json = Headers.Json.ToString();
+    private static readonly Parameter Name = new("name", Place.Path, "string", "the application's name")
+    {
+        IsRequired = true, Example = "billing",
+    };
+
+    private static readonly Field[] Options = [];
+
+    private static readonly Field[] Stored =
+    [
+        new("name", "string", "the application's name") { IsRequired = true },
+        new("passwords", "integer", "the number of its passwords: 2 during a rotation") { IsRequired = true },
+        new("removing", "boolean", "true if its removal has begun, and has not deleted all keys yet"),
+    ];
+
+    private static readonly Field[] Figures =
+    [
+        Figure("keys", "the number of its keys"),
+        Figure("usedBytes", "the memory of its keys, counted once for each shard"),
+        Figure("usedBytesOfFullestShard", "the memory of its keys in the shard that has the most"),
+        Figure("openConnections", "the number of its connections at all nodes"),
+        Figure("calls", "the number of its commands since the nodes started"),
+        Figure("refusals", "the number of its commands and logins that were refused for a permission or a limit"),
+        Figure("runMicroseconds", "the time for which its commands have run"),
+    ];
+
+    private static readonly ApiAnswer Changed = new(200, "the application", new Content(Json, "the application",
+    [
+        .. Stored,
+        new("password", "string", "the new password, if this request has made one. It is shown only here"),
+        new("warning", "string", "something that the operator should know"),
+    ]));
+
+    /// <summary>Returns the rows.</summary>
+    /// <param name="ofAccess">The problems of a request that changes the list of users.</param>
+    public static ApiOperation[] All(Problem[] ofAccess) =>
+    [
+        .. Operations.Read(ApplicationEndpoint.Path, Rights.Observe, Group, "List the applications with their figures", [],
+            [new(200, "the applications", new Content(Json, "the applications", new Field("applications", "array", "sorted by name")
+            {
+                IsRequired = true, Item = new("", "object", "an application") { Fields = [.. Stored, .. Figures] },
+            }))],
+            [ParameterUnknown], "-K op.curl ADDRESS/apps"),
+        new("PUT", One, Rights.Admin, Group, "Add an application")
+        {
+            Words = "An application that exists keeps its password, and the options that you leave out.",
+            Parameters = [Name],
+            Body = new Content(Json, "the options", Options) { IsRequired = false, Examples = ["{}"] },
+            Answers = [Changed],
+            Problems = [.. ofAccess, PathUnknown, MemberTooOld],
+            Curl = "-K op.curl -X PUT ADDRESS/apps/billing",
+        },
+        new("PATCH", One, Rights.Admin, Group, "Change an application's options or passwords")
+        {
+            Parameters = [Name],
+            Body = new Content(Json, "the changes",
+            [
+                .. Options,
+                new("revokeOld", "boolean", "true to revoke the older of two passwords, and to end its connections"),
+                new("rotate", "boolean", "true to make a second password"),
+            ])
+            {
+                Examples = ["""{"revokeOld":true,"rotate":true}"""],
+            },
+            Answers = [Changed],
+            Problems = [.. ofAccess, UserUnknown],
+            Curl = """-K op.curl -X PATCH -d '{"revokeOld":true}' ADDRESS/apps/billing""",
+        },
+        new("DELETE", One, Rights.Admin, Group, "Remove an application with all its keys")
+        {
+            Parameters = [Name],
+            Answers = [new(204, "the application is removed"), new(202, "its logins have ended, but keys are left: repeat the request")],
+            Problems = [.. ofAccess, UserUnknown],
+            Curl = "-K op.curl -X DELETE ADDRESS/apps/billing",
+        },
+    ];
+
+    private static Field Figure(string name, string meaning) => new(name, "integer", meaning) { IsRequired = true };
+}

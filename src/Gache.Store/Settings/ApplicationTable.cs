@@ -1,0 +1,76 @@
+using System.Globalization;
+
+namespace Gache.Store.Settings;
+
+/// <summary>The options of an application that its shards need.</summary>
+/// <param name="Id">Its id, from 1 on. See <see cref="Databases"/>.</param>
+/// <param name="Name">Its name, without blanks.</param>
+public sealed record ApplicationOptions(int Id, string Name)
+{
+    /// <summary>The keyspace notifications that it wants.</summary>
+    public KeyEvents Events { get; init; }
+
+    /// <summary>Reads what <see cref="ToString"/> wrote. Returns null for anything else. It ignores further fields.</summary>
+    public static ApplicationOptions? Parse(string line)
+    {
+        ArgumentNullException.ThrowIfNull(line);
+        if (line.Split(' ') is not [var id, var name, var events, ..]) return null;
+        return NumberIn(id) is > 0 and <= Databases.MaxApplication and var number && NumberIn(events) is { } classes
+            ? new((int)number, name) { Events = (KeyEvents)classes }
+            : null;
+    }
+
+    /// <summary>Returns the options as one line, with blanks between the fields. This is a format.</summary>
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Id} {Name} {(int)Events}");
+
+    private static long? NumberIn(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
+}
+
+/// <summary>The options of all applications: the value of <see cref="SettingId.Applications"/>, with a line for each.</summary>
+/// <remarks>
+/// Nodes derive it from the list of users, which only one shard has. Its version is the number of that list, so the newest one wins.
+/// </remarks>
+public sealed class ApplicationTable
+{
+    private readonly Dictionary<int, ApplicationOptions> byId = [];
+
+    private ApplicationTable(string? text)
+    {
+        Text = text;
+        foreach (ApplicationOptions one in (text ?? "").Split('\n').Select(ApplicationOptions.Parse).OfType<ApplicationOptions>())
+        {
+            byId[one.Id] = one;
+            if (one.Events.AreOn()) AllEvents |= one.Events;
+        }
+    }
+
+    /// <summary>The table of a cluster without applications.</summary>
+    public static ApplicationTable None { get; } = new(null);
+
+    /// <summary>The options of all applications.</summary>
+    public IReadOnlyCollection<ApplicationOptions> All => byId.Values;
+
+    /// <summary>The notifications that any application wants.</summary>
+    internal KeyEvents AllEvents { get; }
+
+    private string? Text { get; }
+
+    /// <summary>Returns the setting for some applications; null if it would be too large.</summary>
+    public static ClusterSettings? SettingOf(IEnumerable<ApplicationOptions> all, ulong version)
+    {
+        string text = string.Join('\n', all);
+        bool fits = System.Text.Encoding.UTF8.GetByteCount(text) <= ClusterSettings.MaxValueBytes;
+        return fits ? ClusterSettings.None.WithText(SettingId.Applications, text, version) : null;
+    }
+
+    /// <summary>Returns the options of an application; null if the table lacks it.</summary>
+    public ApplicationOptions? Find(int id) => byId.GetValueOrDefault(id);
+
+    /// <summary>Returns the table in some settings. That is this object if they have the same.</summary>
+    public ApplicationTable After(ClusterSettings settings)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        return settings.TextOf(SettingId.Applications) is var text && text == Text ? this : new(text);
+    }
+}

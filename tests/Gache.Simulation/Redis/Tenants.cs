@@ -1,0 +1,109 @@
+using Gache.Node.Access;
+using Gache.Node.Applications;
+using Gache.Store.Commands;
+
+namespace Gache.Simulation.Redis;
+
+/// <summary>
+/// Two applications and an ordinary user write the same names, and flush (P13). Each value names its writer, so a read shows a leak.
+/// An application's keys are lost only by its own flush. Sometimes one is removed, and another takes its place.
+/// </summary>
+internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWorkload
+{
+    private const int OrdinaryDatabase = 2; // no other workload flushes it
+
+    private readonly Tenant[] tenants = [new("shop"), new("blog")];
+
+    /// <inheritdoc/>
+    public async Task ActAsync(RedisSocket connection, int focus)
+    {
+        Tenant tenant = random.Pick(tenants);
+        if (tenant.IsBusy || !redis.HasLevel(FeatureLevels.Tenth) || connection.Node.Host.Access is not { Rules: not null }) return;
+        tenant.IsBusy = true;
+        if (tenant.State != TenantState.Added) await ChangeAsync(tenant, connection.Node).ConfigureAwait(false);
+        else if (random.Chance(0.03)) tenant.State = TenantState.Leaving;
+        else if (redis.Connect(connection.Client) is { Node.Host.Access.Rules: not null } own)
+            await UseAsync(tenant, own, connection).ConfigureAwait(false);
+
+        tenant.IsBusy = false;
+    }
+
+    /// <summary>Adds or removes an application. A node that dies never answers, so the wait has an end.</summary>
+    private async Task ChangeAsync(Tenant tenant, RedisProcess node)
+    {
+        var over = new TaskCompletionSource();
+        node.Process.After(TimeSpan.Zero, () => redis.Launch(async () =>
+        {
+            ApplicationChanges changes = node.Host.Node.Applications;
+            var caller = new Operator(Grant.Administrator, Grant.Administrator.Present, "operator");
+            if (tenant.State == TenantState.Missing)
+            {
+                ChangedApplication added =
+                    await changes.AddAsync(caller, tenant.Name, tenant.Password, static one => one).ConfigureAwait(false);
+                if (added.Application is not null && !over.Task.IsCompleted) tenant.State = TenantState.Added;
+            }
+            else if (await changes.RemoveAsync(caller, tenant.Name).ConfigureAwait(false) is var (isComplete, why)
+                && (isComplete || why == ApplicationChanges.Unknown) && !over.Task.IsCompleted)
+            {
+                (tenant.State, tenant.Kept) = (TenantState.Missing, []);
+                tenant.Generation++;
+            }
+
+            over.TrySetResult();
+        }));
+        redis.World.Scheduler.After(TimeSpan.FromSeconds(20), () => over.TrySetResult());
+        await over.Task.ConfigureAwait(false);
+    }
+
+    private async Task UseAsync(Tenant tenant, RedisSocket own, RedisSocket ordinary)
+    {
+        // A node may not know the application yet. The connection then has the login that it had before.
+        if ((await own.SendAsync($"AUTH {tenant.Name} {tenant.Password}").ConfigureAwait(false))[0].IsError) return;
+        (string shared, string fresh) = ($"{random.Pick(redis.Keys)}tenant", redis.NewKey());
+        await ordinary.SendAsync("MULTI", $"SELECT {OrdinaryDatabase}", $"SET {shared} ordinary", "SELECT 0", "EXEC").ConfigureAwait(false);
+        RedisReply[] replies = await own.SendAsync(
+            $"SELECT {OrdinaryDatabase}", $"GETSET {shared} {tenant.Name}",
+            $"RPUSH {fresh} {redis.NewValue()} {redis.NewValue()} a b c d e f",
+            $"SET {redis.NewKey()} v PX {1 + random.Next(2_000)}").ConfigureAwait(false);
+        if (!replies[0].IsExecuted) return;
+        if (replies[1] is { IsExecuted: true, IsError: false, IsNull: false } old && old.Text != tenant.Name)
+            redis.World.Fail(new("an application saw a foreign key", $"{tenant.Name} got {old} for {shared}"));
+
+        if (replies[2] is { IsExecuted: true, IsError: false }) tenant.Kept?.Add(fresh);
+        if (tenant.Kept is [_, ..] kept && random.Pick(kept) is var key
+            && (await own.SendAsync($"EXISTS {key}").ConfigureAwait(false))[0] is { IsExecuted: true, IsError: false } exists)
+        {
+            redis.Count(RedisCounts.ApplicationChecks);
+            if (exists.Number != 1) redis.World.Fail(new("an application lost a key", $"{tenant.Name} lacks {key}"));
+        }
+
+        if (!random.Chance(0.15)) return;
+        RedisReply flush = (await own.SendAsync(random.Pick(["FLUSHDB", "FLUSHALL"])).ConfigureAwait(false))[0];
+        if (flush.IsUnknown) tenant.Kept = null; // it may still come
+        else if (!flush.IsError) tenant.Kept?.Clear();
+    }
+
+    private enum TenantState
+    {
+        Missing,
+        Added,
+        Leaving,
+    }
+
+    private sealed class Tenant(string stem)
+    {
+        /// <summary>Each round has a new name, because a change with an unknown outcome may still come.</summary>
+        public string Name => $"{stem}{Generation}";
+
+        public string Password => $"{AccessToken.Prefix}{Name}";
+
+        public int Generation { get; set; }
+
+        public TenantState State { get; set; }
+
+        public bool IsBusy { get; set; }
+
+        /// <summary>The keys that must exist; null if that is not known.</summary>
+        public List<string>? Kept { get; set; } = [];
+    }
+}
