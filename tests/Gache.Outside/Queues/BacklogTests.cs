@@ -23,12 +23,12 @@ public sealed class BacklogTests
         await trial.PauseAsync();
         await trial.FillAsync();
         trial.StartWorker("/usr/bin/sidekiq", "-r", program); // a quiet process never works again
-        await trial.ResumeAsync();
+        await trial.ResumeAsync(jobsInProgress: 25);
         await trial.RetryAsync();
         await trial.CleanAsync();
     }
 
-    /// <summary>Celery keeps no failed jobs, so each job asks for its own retry. A full backlog would refuse that as a new job.</summary>
+    /// <summary>Celery keeps no failed jobs, so each job asks for its own retry. In a full backlog it must use Reject for that.</summary>
     [Theory]
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
@@ -37,8 +37,7 @@ public sealed class BacklogTests
     {
         const int Workers = 4;
         await using BacklogTrial trial = await BacklogTrial.StartAsync("Celery", limit, "celery,unacked", Python, "-m", "backlog");
-        trial.HasFailures = limit == BacklogLimit.None;
-        trial.Variables["FAILURES"] = trial.HasFailures ? "yes" : "no";
+        trial.Variables["FULL"] = limit == BacklogLimit.None ? "no" : "yes";
         trial.Variables["WORKERS"] = $"{Workers}";
         trial.Variables["PYTHONPATH"] = Path.Combine(Sources, "celery");
         trial.Variables["PYTHONDONTWRITEBYTECODE"] = "1";
@@ -46,7 +45,7 @@ public sealed class BacklogTests
         for (int n = 0; n < Workers; n++) trial.StartWorker(Python, "-m", "celery", "-A", "backlog", "worker", "-P", "solo", "-n", $"w{n}");
         await trial.PauseAsync();
         await trial.FillAsync();
-        await trial.ResumeAsync();
+        await trial.ResumeAsync(jobsInProgress: Workers);
         await trial.CleanAsync();
     }
 
@@ -62,7 +61,7 @@ public sealed class BacklogTests
         trial.StartWorker("node", program, "work");
         await trial.PauseAsync();
         await trial.FillAsync();
-        await trial.ResumeAsync();
+        await trial.ResumeAsync(jobsInProgress: 100);
         await trial.RetryAsync();
         await trial.CleanAsync();
     }
@@ -78,7 +77,7 @@ public sealed class BacklogTests
         await trial.PauseAsync();
         await trial.FillAsync();
         for (int n = 0; n < 2; n++) trial.StartWorker(Python, "-m", "backlog", "work");
-        await trial.ResumeAsync();
+        await trial.ResumeAsync(jobsInProgress: 2);
         await trial.RetryAsync();
         await trial.CleanAsync();
     }
@@ -95,7 +94,7 @@ public sealed class BacklogTests
         trial.Variables["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0"; // spinning threads would take the processors of the nodes
         await trial.FillAsync();
         trial.StartWorker(program, "hangfire-backlog", "work");
-        await trial.ResumeAsync();
+        await trial.ResumeAsync(jobsInProgress: 24);
         await trial.RetryAsync();
         await trial.CleanAsync();
     }

@@ -21,6 +21,7 @@ internal sealed class BacklogTrial : IAsyncDisposable
     private readonly Shard shard;
     private readonly JobJournal journal;
     private readonly List<ChildProcess> workers = [];
+    private readonly List<string[]> workerCommands = [];
     private readonly Stopwatch clock = Stopwatch.StartNew();
     private FullBacklog? full;
 
@@ -30,9 +31,6 @@ internal sealed class BacklogTrial : IAsyncDisposable
         journal = new JobJournal(shard.Folder["journal"]);
         Variables = new() { ["ADDRESS"] = Follower.Api, ["JOBS"] = $"{Jobs}" };
     }
-
-    /// <summary>False if no job fails.</summary>
-    public bool HasFailures { get; set; } = true;
 
     /// <summary>The environment of the queue's processes.</summary>
     public Dictionary<string, string> Variables { get; }
@@ -72,7 +70,11 @@ internal sealed class BacklogTrial : IAsyncDisposable
         }
     }
 
-    public void StartWorker(params string[] command) => workers.Add(Start(command));
+    public void StartWorker(params string[] command)
+    {
+        workerCommands.Add(command);
+        workers.Add(Start(command));
+    }
 
     public Task PauseAsync() => RunAsync("pause", _ => Task.CompletedTask);
 
@@ -82,10 +84,13 @@ internal sealed class BacklogTrial : IAsyncDisposable
         if (limit != BacklogLimit.None) full = await FullBacklog.StartAsync(Follower, limit);
         journal.Refresh();
         Assert.Equal(0, journal.Done);
+        await File.WriteAllTextAsync(shard.Folder["hold"], "");
     }
 
-    public Task ResumeAsync() => RunAsync("resume", async step =>
+    /// <summary>Lets the workers begin, restarts them once they have this many jobs in progress, and kills a leader.</summary>
+    public Task ResumeAsync(int jobsInProgress) => RunAsync("resume", async step =>
     {
+        await RestartWorkersAsync(jobsInProgress);
         await WaitForJobsAsync(Jobs / 3, step);
         await KillLeaderAsync();
         await WaitForJobsAsync(Jobs / 10 * 9, step);
@@ -100,7 +105,7 @@ internal sealed class BacklogTrial : IAsyncDisposable
         await (full?.EndAsync() ?? RunAsync("clean", KillOnRequestAsync));
         journal.Refresh();
         Report($"{journal.Done} done, {journal.Retried} retried, {journal.DoneTwice} done twice; term {await shard.TermAsync()}");
-        Assert.Equal((Jobs, HasFailures ? Jobs / 10 : 0), (journal.Done, journal.Retried));
+        Assert.Equal((Jobs, Jobs / 10), (journal.Done, journal.Retried));
         foreach (Node node in shard.Running) await node.ReadyAsync();
     }
 
@@ -125,6 +130,22 @@ internal sealed class BacklogTrial : IAsyncDisposable
         await meanwhile(step);
         await AssertSuccessAsync(step);
         Report($"{stepName} has ended");
+    }
+
+    private async Task RestartWorkersAsync(int jobsInProgress)
+    {
+        await Wait.UntilAsync($"{name} has {jobsInProgress} jobs in progress", () =>
+        {
+            journal.Refresh();
+            return Task.FromResult(journal.Held >= jobsInProgress);
+        });
+        await (full?.RefilledAsync() ?? Task.CompletedTask);
+        workers.ForEach(static worker => worker.Send(UnixSignal.Terminate));
+        File.Delete(shard.Folder["hold"]);
+        foreach (ChildProcess worker in workers) await AssertSuccessAsync(worker);
+        foreach (ChildProcess worker in workers) await worker.DisposeAsync();
+        workers.Clear();
+        workers.AddRange(workerCommands.Select(Start));
     }
 
     private async Task KillOnRequestAsync(ChildProcess step)

@@ -48,6 +48,13 @@ internal sealed class FullBacklog : IAsyncDisposable
         return backlog;
     }
 
+    /// <summary>Waits until the producer has taken the space that workers have freed so far.</summary>
+    public Task RefilledAsync()
+    {
+        int before = Volatile.Read(ref refusedJobs);
+        return Wait.UntilAsync("the producer is refused again", () => Task.FromResult(Volatile.Read(ref refusedJobs) > before + 1));
+    }
+
     /// <summary>Stops, and checks that only the producer was refused.</summary>
     public async Task EndAsync()
     {

@@ -27,6 +27,9 @@ internal sealed class JobJournal(string path) : IDisposable
 
     public int Done => doneAt.Count;
 
+    /// <summary>The jobs that have begun, and wait for their worker's stop.</summary>
+    public int Held { get; private set; }
+
     public int DoneTwice => repeated.Count;
 
     /// <summary>The jobs that failed once and were done later.</summary>
@@ -68,6 +71,7 @@ internal sealed class JobJournal(string path) : IDisposable
         {
             case "sent": sentAt[number] = time; break;
             case "acknowledged": acknowledged.Add(number); break;
+            case "held": Held++; break;
             case "failed": failed.Add(number); break;
             case "done" when !doneAt.TryAdd(number, time): repeated.Add(number); break;
             case "finished": IsFinished = true; break;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using Hangfire;
 using Hangfire.Logging;
 using Hangfire.Redis.StackExchange;
@@ -18,7 +19,7 @@ internal static class HangfireBacklog
     private static readonly string Payload = new('x', 1000);
     private static readonly TextWriter Journal = TextWriter.Synchronized(new StreamWriter("journal", append: true) { AutoFlush = true });
 
-    /// <summary>Runs one step, or the workers until the process is killed. Returns the exit code.</summary>
+    /// <summary>Runs one step, or the workers until SIGTERM. Returns the exit code.</summary>
     public static int Run(string step)
     {
         ThreadPool.SetMinThreads(2 * Threads, 2 * Threads); // Hangfire's calls block
@@ -30,11 +31,7 @@ internal static class HangfireBacklog
         switch (step)
         {
             case "work":
-                var options = new BackgroundJobServerOptions { WorkerCount = 2 };
-                BackgroundJobServer[] servers =
-                    [.. Enumerable.Range(0, Threads / 2).Select(_ => new BackgroundJobServer(options, new RedisStorage(Address)))];
-                Thread.Sleep(Timeout.Infinite);
-                GC.KeepAlive(servers);
+                Work();
                 break;
             case "fill":
                 Schedule(0, Jobs / 2, TimeSpan.FromSeconds(1));
@@ -67,16 +64,35 @@ internal static class HangfireBacklog
 
     /// <summary>Does one job.</summary>
     [AutomaticRetry(Attempts = 0, LogEvents = false)]
-    public static void Perform(int number, string payload)
+    public static void Perform(int number, string payload, CancellationToken stop)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(payload, Payload);
+        if (File.Exists("hold"))
+        {
+            Journal.WriteLine($"held {number} 0");
+            stop.WaitHandle.WaitOne();
+            stop.ThrowIfCancellationRequested(); // Hangfire puts the job back
+        }
+
         bool fails = number % 10 == 3 && !File.Exists("repaired");
         Journal.WriteLine($"{(fails ? "failed" : "done")} {number} {DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}");
         if (fails) throw new InvalidOperationException("not repaired yet");
     }
 
-    private static void Schedule(int first, int count, TimeSpan delay) =>
-        ForAll(Enumerable.Range(first, count), (client, number) => client.Schedule(() => Perform(number, Payload), delay));
+    private static void Work()
+    {
+        var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context => context.Cancel = stop.TrySetResult());
+        var options = new BackgroundJobServerOptions { WorkerCount = 2 };
+        List<BackgroundJobServer> servers =
+            [.. Enumerable.Range(0, Threads / 2).Select(_ => new BackgroundJobServer(options, new RedisStorage(Address)))];
+        stop.Task.Wait();
+        servers.ForEach(static server => server.SendStop());
+        servers.ForEach(static server => server.Dispose());
+    }
+
+    private static void Schedule(int first, int count, TimeSpan delay) => ForAll(
+        Enumerable.Range(first, count), (client, number) => client.Schedule(() => Perform(number, Payload, CancellationToken.None), delay));
 
     private static void ExpectScheduled(IMonitoringApi monitor, long count) =>
         ArgumentOutOfRangeException.ThrowIfNotEqual(monitor.ScheduledCount(), count);

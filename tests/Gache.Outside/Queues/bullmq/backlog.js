@@ -1,8 +1,9 @@
 // BullMQ's part of the backlog trial: `node backlog.js work` runs the workers, and any other argument one step. See ../DESIGN.md.
 const assert = require('assert')
+const { once } = require('events')
 const { existsSync, openSync, writeFileSync, writeSync } = require('fs')
 const { setTimeout } = require('timers/promises')
-const { Queue, Worker } = require('bullmq')
+const { Queue, WaitingError, Worker } = require('bullmq')
 
 const JOBS = Number(process.env.JOBS)
 const PAYLOAD = 'x'.repeat(1000)
@@ -13,9 +14,17 @@ const [host, port] = process.env.ADDRESS.split(':')
 const connection = { host, port: Number(port) }
 const queue = new Queue('backlog', { connection })
 
-async function perform(job) {
+let stop
+
+async function perform(job, token) {
   const { number, payload } = job.data
   assert.equal(payload, PAYLOAD)
+  if (existsSync('hold')) {
+    writeSync(journal, `held ${number} 0\n`)
+    await stop
+    await job.moveToWait(token)
+    throw new WaitingError()
+  }
   if (number % 5 === 0) await Promise.all([job.updateProgress(50), job.log('half of it is done')])
   const fails = number % 10 === 3 && !existsSync('repaired')
   writeSync(journal, `${fails ? 'failed' : 'done'} ${number} ${Date.now()}\n`)
@@ -30,7 +39,11 @@ async function schedule(first, end, delay) {
 }
 
 const steps = {
-  work: async () => new Worker('backlog', perform, { connection, concurrency: 100 }).on('error', console.log),
+  async work() {
+    const worker = new Worker('backlog', perform, { connection, concurrency: 100 }).on('error', console.log)
+    await (stop = once(process, 'SIGTERM'))
+    await worker.close()
+  },
   pause: () => queue.pause(),
   async fill() {
     await schedule(0, JOBS / 2, 1000)

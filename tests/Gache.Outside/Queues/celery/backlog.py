@@ -2,25 +2,41 @@
 import multiprocessing
 import os
 import sys
+import threading
 import time
 
 from celery import Celery
+from celery.exceptions import Reject
 
 JOBS = int(os.environ['JOBS'])
 WORKERS = int(os.environ['WORKERS'])
-FAILURES = os.environ['FAILURES'] == 'yes'
+FULL = os.environ['FULL'] == 'yes'
 PRODUCERS = 4
 PAYLOAD = 'x' * 1000
 
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 app = Celery('backlog', broker=f'redis://{os.environ["ADDRESS"]}/0')
 
+# Without a second thread, SIGTERM aborts the job of a solo worker, and Celery loses it on Redis, too.
+threading.Thread(target=threading.Event().wait, daemon=True).start()
 
-@app.task(name='backlog', bind=True)
+
+def note(event, number):
+    os.write(journal, f'{event} {number} {time.time_ns() // 1_000_000}\n'.encode())
+
+
+@app.task(name='backlog', bind=True, acks_late=True)
 def perform(task, number, payload):
     assert payload == PAYLOAD, f'job {number} is damaged'
-    fails = FAILURES and number % 10 == 3 and task.request.retries == 0
-    os.write(journal, f'{"failed" if fails else "done"} {number} {time.time_ns() // 1_000_000}\n'.encode())
+    if os.path.exists('hold'):
+        note('held', number)
+    while os.path.exists('hold'):
+        time.sleep(0.1)
+    fails = number % 10 == 3 and not (os.path.exists(f'failed-{number}') if FULL else task.request.retries)
+    note('failed' if fails else 'done', number)
+    if fails and FULL:
+        open(f'failed-{number}', 'w').close()
+        raise Reject('not yet', requeue=True)
     if fails:
         raise task.retry(countdown=1)
 

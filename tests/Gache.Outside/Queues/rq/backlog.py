@@ -20,6 +20,10 @@ def perform(number, payload):
     job = get_current_job()
     job.meta['progress'] = 50
     job.save_meta()
+    if os.path.exists('hold'):
+        os.write(journal, f'held {number} 0\n'.encode())
+    while os.path.exists('hold'):
+        time.sleep(0.1)
     fails = number % 10 == 3 and not os.path.exists('repaired')
     os.write(journal, f'{"failed" if fails else "done"} {number} {time.time_ns() // 1_000_000}\n'.encode())
     if fails:

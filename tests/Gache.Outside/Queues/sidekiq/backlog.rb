@@ -14,6 +14,7 @@ JOURNAL = File.open("journal", "a").tap { |file| file.sync = true }
 Sidekiq.redis = {url: "redis://#{ENV.fetch("ADDRESS")}", size: 40}
 Sidekiq.configure_server do |config|
   config.options[:concurrency] = 25
+  config.options[:timeout] = 1 # then a stopping process puts its jobs back
   config.logger.level = Logger::ERROR
   config.error_handlers.replace([->(error, _) { warn error.inspect unless error.message == "not repaired yet" }])
 end
@@ -26,6 +27,10 @@ class BacklogJob
   def perform(number, payload)
     raise "job #{number} is damaged" unless payload == PAYLOAD
 
+    if File.exist?("hold")
+      JOURNAL.write("held #{number} 0\n")
+      sleep
+    end
     fails = number % 10 == 3 && !File.exist?("repaired")
     JOURNAL.write("#{fails ? "failed" : "done"} #{number} #{(Time.now.to_f * 1000).to_i}\n")
     raise RuntimeError, "not repaired yet", [] if fails
