@@ -4,6 +4,7 @@ using Gache.Commands;
 using Gache.Commands.Indexes;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
+using Gache.Node.Alarms;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
@@ -280,6 +281,10 @@ internal sealed class RedisHost : IDisposable
         if (Sentinel is null) CountOutcome(command, args, outcome);
         if (node.Top.Sample is { } sample && Sentinel is null)
             RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
+
+        // A search runs beside the shard, and holds no other client (P18).
+        if (session.RunMicroseconds >= SlowClientAlarm.LeastMicroseconds && command is { Group: not CommandGroup.Search })
+            node.SlowClients.Count(session.Details.Host, session.Login.User, session.Details.Name, command.Name, session.RunMicroseconds);
 
         bool isSlow = Timer.IsSlow(microseconds);
         if (SlowLog.Takes(session.RunMicroseconds) && command is not null) SlowLog.Add(session, command, args, session.RunMicroseconds);

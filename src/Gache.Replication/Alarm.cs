@@ -94,7 +94,7 @@ public enum AlarmCode
     /// <summary>One zone has so many voters of this shard that its loss would stop the shard.</summary>
     ZoneRisk,
 
-    /// <summary>This node handed leadership over in the last ten minutes, because it was slow.</summary>
+    /// <summary>This node handed leadership over in the last ten minutes, because it was slow. Or slow commands hold a leader.</summary>
     SlowLeader,
 
     /// <summary>A file is damaged, and a new snapshot is being taken.</summary>

@@ -70,6 +70,7 @@ internal class NodeParts
         Commands.Survival = new LeaderSurvival(Router, AllNodes, () => Shard, () => Live.Values.MaxCommandTime);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
         CatalogCopies = new CatalogCopies(Router, () => Shard, settings.Memory, Commands);
+        SlowClients = new SlowClientAlarm(Router.Time);
         Alarms = new NodeAlarms(Router, () => Shard, OtherAlarms, log)
         {
             LogsKeys = settings.LoggedKeys != LoggedKeys.None,
@@ -158,6 +159,9 @@ internal class NodeParts
     /// <summary>Collects and logs the alarms of this node.</summary>
     public NodeAlarms Alarms { get; }
 
+    /// <inheritdoc cref="SlowClientAlarm"/>
+    public SlowClientAlarm SlowClients { get; }
+
     /// <summary>Gathers the alarms of all nodes.</summary>
     public ClusterAlarms ClusterAlarms { get; }
 
@@ -204,7 +208,8 @@ internal class NodeParts
     /// <summary>Returns the alarms that neither the shard nor the cluster raises.</summary>
     protected virtual IEnumerable<Alarm> OtherAlarms()
     {
-        Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, SettingsExchange.Overflow.Alarm, Channels.Alarm];
+        Alarm?[] single =
+            [Access?.Alarm, SettingsExchange.Capacity.Alarm, SettingsExchange.Overflow.Alarm, Channels.Alarm, SlowClients.Read()];
         IEnumerable<Alarm?> ofArchives = Live.Archives.Select(archive => archive.AlarmAt(Router.Time.GetUtcNow()));
         return SettingsExchange.Options.Alarms().Concat(SettingsExchange.Options.Inherited())
             .Concat(Settings.Alarms()).Concat(single.Concat(ofArchives).OfType<Alarm>());

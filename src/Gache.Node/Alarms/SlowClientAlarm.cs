@@ -1,0 +1,65 @@
+using System.Net;
+using Gache.Replication;
+
+namespace Gache.Node.Alarms;
+
+/// <summary>Names the client of this node whose slow commands keep other clients waiting. See DESIGN.md.</summary>
+internal sealed class SlowClientAlarm(TimeProvider time)
+{
+    /// <summary>A faster command does not count, because turns keep a load of such commands from delaying others (P19).</summary>
+    public const long LeastMicroseconds = 10_000;
+
+    private const int BusyPercent = 30;
+    private const int LeastBusyWindows = 3;
+    private const int MaxClients = 1_024;
+
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
+
+    private readonly Lock gate = new();
+    private readonly Dictionary<Sender, TimeSpan> senders = [];
+    private long windowBegan = time.GetTimestamp();
+    private TimeSpan longest;
+    private long busyWindows;
+    private Alarm? alarm;
+
+    /// <summary>Counts a command that has held its shard for at least <see cref="LeastMicroseconds"/>.</summary>
+    public void Count(IPAddress? host, string user, string name, string command, long microseconds)
+    {
+        var took = TimeSpan.FromMicroseconds(microseconds);
+        var sender = new Sender(host is { IsIPv4MappedToIPv6: true } ? host.MapToIPv4() : host, user, name, command);
+        lock (gate)
+        {
+            if (took > longest) longest = took;
+            if (senders.TryGetValue(sender, out TimeSpan sum) || senders.Count < MaxClients) senders[sender] = sum + took;
+        }
+    }
+
+    /// <summary>Returns the alarm; null if there is none. Call it more often than a window ends.</summary>
+    public Alarm? Read()
+    {
+        lock (gate)
+        {
+            TimeSpan passed = time.GetElapsedTime(windowBegan);
+            if (passed < Window) return alarm;
+            long percent = Math.Min(100, 100 * senders.Values.Sum(static one => one.Ticks) / passed.Ticks);
+
+            // A command counts when it ends, so a long one stands for all the windows that it has filled.
+            busyWindows = percent < BusyPercent ? 0 : busyWindows + Math.Max(1, longest.Ticks / Window.Ticks);
+            alarm = busyWindows < LeastBusyWindows ? null : Describe(senders.MaxBy(static one => one.Value).Key, percent);
+            senders.Clear();
+            (windowBegan, longest) = (time.GetTimestamp(), default);
+            return alarm;
+        }
+    }
+
+    private static Alarm Describe(Sender busiest, long percent)
+    {
+        string name = busiest.Name.Length > 0 ? $" name={busiest.Name[..Math.Min(busiest.Name.Length, 64)]}" : "";
+        string text = FormattableString.Invariant($"slow commands take about {percent} % of the time, and other clients wait. ")
+            + $"Most of it is {busiest.Command} from {busiest.Host?.ToString() ?? "a Unix socket"} user={busiest.User}{name}. "
+            + "Stop that client, or forbid the command with ACL SETUSER";
+        return new Alarm(AlarmCode.SlowLeader, text) { Subject = "slow commands" };
+    }
+
+    private readonly record struct Sender(IPAddress? Host, string User, string Name, string Command);
+}
