@@ -57,6 +57,14 @@ public sealed record Mark(
     /// <summary>The earliest value of <c>--as-of</c> that has the points of all current shards.</summary>
     public ulong FirstMoment => Current.Max(static shard => shard.Point.Date) + PastMoment.MarginMilliseconds;
 
+    /// <summary>The earliest value of <c>--as-of</c> in a span that begins with this mark.</summary>
+    /// <remarks>An archive begins with the history of the nodes, which is older than its very first mark.</remarks>
+    public ulong OldestMoment =>
+        Added.Any(static one => one.Path.StartsWith(ObjectName.Marks, StringComparison.Ordinal))
+        || Current.Any(static shard => !shard.End.Calendar.IsSet)
+            ? FirstMoment
+            : Current.Max(static shard => Math.Max(shard.Chain.Since, shard.End.Calendar.FirstDate)) + PastMoment.MarginMilliseconds;
+
     /// <summary>The number of keys in the current shards. Those of a moving slot may count twice.</summary>
     public long Keys => Current.Sum(static shard => shard.Point.Keys);
 

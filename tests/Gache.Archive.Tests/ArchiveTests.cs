@@ -96,6 +96,18 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [Fact]
+    public void The_oldest_listed_moment_is_the_oldest_that_can_be_restored()
+    {
+        Write(Start(idleTicks: 600));
+        Mark first = Assert.Single(Search().FindSpansAsync(Stop).Now()).First;
+
+        Assert.InRange(first.FirstMoment - first.OldestMoment, 5_000UL, 60_000UL);
+        Assert.NotNull(Replay(first.OldestMoment));
+        Assert.Null(Replay(first.OldestMoment - 1));
+        Assert.Equal(Archive.FindNewest().Whole!.FirstMoment, Archive.FindNewest().Whole!.OldestMoment);
+    }
+
+    [Fact]
     public void Reports_cause_no_upload_and_an_idle_cluster_gets_a_mark_a_minute()
     {
         Archiver archiver = Start();
@@ -397,9 +409,10 @@ public sealed class ArchiveTests : IDisposable
 
     private static IReadOnlyList<ArchiveException> Round(Archiver archiver) => archiver.RunRoundAsync(default).Now();
 
-    private Archiver Start(int voters = 1, int keepSeconds = 86_400, int keptBytes = 64 << 20)
+    private Archiver Start(int voters = 1, int keepSeconds = 86_400, int keptBytes = 64 << 20, int idleTicks = 0)
     {
         StartRoom(voters, new(TimeSpan.FromHours(1), keptBytes));
+        room.Tick(idleTicks);
         var cluster = new DirectCluster(
             () => room.Seats.Where(static seat => seat.IsUp).Select(seat =>
                 new DirectMember(

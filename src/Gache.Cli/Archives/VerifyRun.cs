@@ -79,7 +79,7 @@ internal static class VerifyRun
         foreach ((int number, (Mark first, Mark last)) in spans.Index())
         {
             // A moment is cut a little before its date, and the clocks of the shards differ.
-            string from = PastMoment.NameDate(Math.Min(last.Date, first.FirstMoment));
+            string from = PastMoment.NameDate(Math.Min(last.Date, first.OldestMoment));
             string to = PastMoment.NameDate(last.Date);
             if (number > 0) yield return $"  a gap until {from}";
             yield return $"  restore points from {from} to {to}, the last with {BackupProgress.Number(last.Keys)} keys";
