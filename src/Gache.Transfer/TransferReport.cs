@@ -258,7 +258,7 @@ internal sealed class TransferReport : IDisposable
             KeyOutcome.Skipped when SkippedDifferent is 0 => " skipped as existing and equal",
             KeyOutcome.Skipped when SkippedDifferent is { } different =>
                 $" skipped as existing, of which {Keys(different)} {(different == 1 ? "differs" : "differ")} "
-                + "(--overwrite replaces them, and --conflict-prefix old: copies them beside the existing ones)",
+                + "(--overwrite replaces them. To keep both, import only such a key again, with --prefix KEY --conflict-prefix old:)",
             KeyOutcome.Renamed => $" copied under the prefix {Quote(ConflictPrefix!)}",
             KeyOutcome.Skipped => $" {would}skipped as existing (--overwrite replaces them)",
             KeyOutcome.Extra => " only in the target",

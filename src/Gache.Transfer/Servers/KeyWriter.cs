@@ -196,7 +196,10 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private void Count(SourceKey key, KeyOutcome outcome)
     {
         if (WritesRenamed)
-            report.Name(KeyOutcome.Renamed, key, "the copy was renamed (--conflict-prefix), because the key exists with another value");
+        {
+            string original = TransferReport.Quote(key.Name[report.ConflictPrefix!.Length..]);
+            report.Name(KeyOutcome.Renamed, key, $"the copy has this name (--conflict-prefix), because {original} has another value");
+        }
         else report.Count(outcome);
     }
 

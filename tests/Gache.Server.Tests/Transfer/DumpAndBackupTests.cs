@@ -186,6 +186,10 @@ public sealed class DumpAndBackupTests
         Assert.Equal("copied=1 skipped=154 skippedDifferent=4", plain.Counts);
         Assert.Contains("queue\\\": skipped as existing, but the key has 2500 items in the source", plain.Errors, StringComparison.Ordinal);
 
+        TransferResult one = await rig.ImportAsync(backup, "--prefix", "queue", "--conflict-prefix", "old:");
+        Assert.Equal("renamed=1", one.Counts);
+        Assert.Contains("because \\\"queue\\\" has another value", one.Errors, StringComparison.Ordinal);
+
         await rig.Client.AskLineAsync("DEL gone");
         Assert.Equal("copied=1 renamed=4 skipped=150", (await rig.ImportAsync(backup, "--conflict-prefix", "old:")).Counts);
         Assert.Equal(
