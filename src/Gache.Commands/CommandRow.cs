@@ -88,6 +88,10 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
     public RespError WrongCount =>
         CommandErrors.WrongCount(Name).FollowedBy(Keys is { First: > 1, AreFixed: true } ? $": {Name} supports {PlainSyntax}" : "");
 
+    /// <summary>Returns <see cref="WrongCount"/>, unless the arguments are a form of MEMORY that gache lacks. Those name no key.</summary>
+    public RespError ErrorOfCount(in RespArgs args) =>
+        Name == "MEMORY" && args.Count > 1 && !args.Is(1, "USAGE"u8) ? Types.ObjectCommands.UnknownOfMemory(args) : WrongCount;
+
     /// <summary>Returns what the command does with its keys, given its arguments.</summary>
     public KeyAccess AccessWith(in RespArgs args) => AccessOf?.Invoke(args) ?? Access;
 

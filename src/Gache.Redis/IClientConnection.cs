@@ -10,6 +10,9 @@ internal interface IClientConnection
     /// <summary>The bytes of the command that is arriving, and the free bytes of its buffer.</summary>
     (int Used, int Free) Arriving { get; }
 
+    /// <summary>The number of the socket in this process, as <c>ss</c> and <c>lsof</c> show it; 0 without a socket.</summary>
+    long Descriptor => 0;
+
     /// <summary>True while the next command waits for the memory to arrive or to run. Any thread may read it.</summary>
     bool WaitsForMemory { get; }
 

@@ -140,7 +140,10 @@ internal sealed class TopText
     /// <summary>The count of a document is its length in bytes.</summary>
     private static string ItemsOf(JsonElement row) => Cell(row, "type") == DataType.Of(ValueKind.Json).Name ? "" : Cell(row, "count");
 
-    private static string ClientOf(JsonElement row) => Join(row, "host", "user", "name") + Note(Join(row, "protocol", "library"));
+    private static string ClientOf(JsonElement row) =>
+        $"{Cell(row, "host")}{Labelled(row, "user")}{Labelled(row, "name")}".TrimStart() + Note(Join(row, "protocol", "library"));
+
+    private static string Labelled(JsonElement row, string field) => Cell(row, field) is { Length: > 0 } text ? $" {field}={text}" : "";
 
     private static string Note(string text) => text.Length > 0 ? $" ({text})" : "";
 

@@ -23,6 +23,9 @@ internal static class ObjectCommands
 
     private static KeyPositions AfterSubcommand => new(2, 2, 1);
 
+    /// <summary>Returns the refusal of another subcommand of MEMORY than USAGE.</summary>
+    public static RespError UnknownOfMemory(in RespArgs args) => Unknown(args, "MEMORY", MemorySyntax);
+
     private static RespError Unknown(in RespArgs args, string name, string syntax) => new(
         ErrorKind.Unsupported,
         $"ERR unknown subcommand '{args.Text(1)}': {name} supports {syntax.Replace("\\|", "|", StringComparison.Ordinal)}");
@@ -41,7 +44,7 @@ internal static class ObjectCommands
 
     private static void Measure(CommandContext context, in RespArgs args)
     {
-        RespError? error = args.Is(1, "USAGE"u8) ? null : Unknown(args, "MEMORY", MemorySyntax);
+        RespError? error = args.Is(1, "USAGE"u8) ? null : UnknownOfMemory(args);
         for (int i = 3; i < args.Count && error is null; i += 2) // the count of samples is only checked
         {
             error = !args.Is(i, "SAMPLES"u8) || i + 1 == args.Count ? CommandErrors.Syntax

@@ -68,9 +68,9 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
         long idleSeconds = (session.Host.NowMilliseconds - LastAt) / 1_000;
         (int used, int free) = session.Connection.Arriving;
         Subscriber? subscriber = session.Subscriber;
-        (long queuedBytes, long unsentBytes) = (session.Queue?.Bytes ?? 0, subscriber?.WaitingBytes ?? 0);
-        return $"id={session.Id} addr={Address} laddr={LocalAddress} fd=0 name={Name} age={AgeSeconds} idle={idleSeconds} "
-            + $"flags={Flags} "
+        (long queuedBytes, long unsentBytes) = (session.Queue?.Bytes ?? 0, (subscriber?.WaitingBytes ?? 0) + session.ReplyMemory.Bytes);
+        return $"id={session.Id} addr={Address} laddr={LocalAddress} fd={session.Connection.Descriptor} name={Name} "
+            + $"age={AgeSeconds} idle={idleSeconds} flags={Flags} "
             + $"db={Store.Databases.NumberOf(session.Database)} sub={subscriber?.CountOf(TopicKind.Channel) ?? 0} "
             + $"psub={subscriber?.CountOf(TopicKind.Pattern) ?? 0} ssub={subscriber?.CountOf(TopicKind.Shard) ?? 0} "
             + $"multi={session.Queue?.Calls.Count ?? -1} "

@@ -114,7 +114,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             if (at == first || !args.Span(0).SequenceEqual(arrived[at - 1].Span(0))) command = session.RowAt(at);
             RespError? error = command is null ? MissingCommands.ErrorOf(args)
                 : command.NeedsJson && !host.HasJson ? ErrorWithoutJson(command, args)
-                : !command.Takes(args.Count) ? command.WrongCount
+                : !command.Takes(args.Count) ? command.ErrorOfCount(args)
                 : session.OnlyReceives ? command.ErrorWhileReceiving
                 : null;
             if (error is null && (!command!.IsOnKeys || session.Queue is not null)) return;

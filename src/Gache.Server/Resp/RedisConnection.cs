@@ -111,6 +111,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     public (int Used, int Free) Arriving => (kept.Length, Math.Max(0, kept.Capacity - kept.Length));
 
     /// <inheritdoc/>
+    public long Descriptor => socket?.SafeHandle.DangerousGetHandle() ?? 0;
+
+    /// <inheritdoc/>
     public int Waits { get; private set; }
 
     /// <inheritdoc/>

@@ -59,7 +59,7 @@ internal static partial class RedisRequests
 
     private static IEnumerable<Example> Examples()
     {
-        foreach (string text in RedisExamples.All.Union(FixedSamples.All))
+        foreach (string text in RedisExamples.All.Union(FixedSamples.All).Append("MEMORY STATS"))
         {
             IEnumerable<string> keys = Key().Matches(text).Select(static key => key.Value).Distinct();
             string[] fillings = [.. keys.SelectMany(static key => RedisExamples.Fillings.GetValueOrDefault(key, []))];

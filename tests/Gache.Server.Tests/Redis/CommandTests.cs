@@ -251,6 +251,20 @@ public sealed class CommandTests
         var fields = (await client.AskLineAsync(command)).Trim('"', '\n').Split(' ').Select(field => field.Split('=', 2)).ToDictionary(field => field[0], field => field[1]);
         Assert.All("id fd age idle db sub psub ssub multi qbuf qbuf-free argv-mem multi-mem rbs rbp obl oll omem tot-mem redir resp".Split(' '), name => Assert.Matches(@"^-?\d+$", fields.GetValueOrDefault(name)));
         Assert.All("addr laddr name flags events cmd user".Split(' '), name => Assert.Contains(name, fields.Keys));
+        Assert.NotEqual("0", fields["fd"]);
+    }
+
+    [Fact]
+    public async Task The_list_of_clients_shows_the_replies_that_one_does_not_read()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient stuck = await RespClient.OpenAsync(node.EndPoint), admin = await RespClient.OpenAsync(node.EndPoint);
+        for (int i = 0; i < 20; i++) await admin.AskAsync("RPUSH", "jobs", new string('j', 1_000_000));
+        await stuck.SendAllAsync([RespClient.Encode("CLIENT", "SETNAME", "stuck"), RespClient.Encode("LRANGE", "jobs", "0", "-1")]);
+
+        await Polling.UntilAsync(async () =>
+            (await admin.AskLineAsync("CLIENT LIST NAME stuck")).Split(' ') is var fields && fields.Contains("events=rw")
+            && !fields.Contains("omem=0"));
     }
 
     [Fact]

@@ -55,7 +55,9 @@ public sealed class KeyCommandTests
     }
 
     [Theory]
-    [InlineData("MEMORY DOCTOR", "MEMORY supports USAGE key")]
+    [InlineData("MEMORY DOCTOR", "unknown subcommand 'DOCTOR': MEMORY supports USAGE key")]
+    [InlineData("MEMORY STATS", "unknown subcommand 'STATS': MEMORY supports USAGE key")]
+    [InlineData("MEMORY USAGE", "wrong number of arguments")]
     [InlineData("MEMORY STATS x", "MEMORY supports USAGE key")]
     [InlineData("OBJECT", "OBJECT supports ENCODING")]
     [InlineData("OBJECT HELP", "OBJECT supports ENCODING")]

@@ -195,6 +195,18 @@ public sealed class TopTests
     }
 
     [Fact]
+    public async Task The_command_labels_the_user_and_the_name_of_a_client()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient redis = await RespClient.OpenAsync(node.EndPoint);
+        await redis.AskLineAsync("CLIENT SETNAME reports");
+        using StringWriter text = new();
+
+        Assert.Equal(0, await TypedCommand.RunAsync(["top", "--at", $"{node.EndPoint}"], text, text));
+        Assert.Contains("127.0.0.1 user=default name=reports (redis)", text.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_command_shows_items_only_for_collections()
     {
         await using TestNode node = await TestNode.StartRealAsync();
