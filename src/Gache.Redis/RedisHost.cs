@@ -270,6 +270,15 @@ internal sealed class RedisHost : IDisposable
     /// <summary>The number of connections whose command waits for items.</summary>
     public int BlockedClients => Sessions.Count(static one => one.Value.Blocked is not null);
 
+    /// <summary>Returns an application from this node's copy; null if there is none with this id.</summary>
+    public Application? FindApplication(int id) => Access?.Rules?.Document.FindApplication(id);
+
+    /// <summary>Returns the most connections that an application may have at this node. For 0, it is the node's own limit.</summary>
+    public int MaxConnectionsOf(int application) =>
+        application == 0 ? MaxClients()
+        : FindApplication(application) is { MaxConnections: > 0 and var most } ? most
+        : Math.Max(1, MaxClients() / 2);
+
     /// <summary>Returns a client's rights to channels. Every client that may ask a Sentinel may also get its events.</summary>
     public Grant ChannelGrantOf(Grant grant) => Sentinel is not null && RedisLogin.IsKnown(grant) ? Grant.Open : grant;
 

@@ -404,7 +404,7 @@ internal sealed class RedisSession : IDisposable
         if (next == Usage) return;
         Usage?.CountConnection(-1);
         (Usage = next)?.CountConnection(1);
-        Monitor = null;
+        (Turns.Application, Monitor) = (Application, null);
         tracking?.TurnOff();
         EndTransaction();
         EndSubscriptions();

@@ -201,4 +201,7 @@ public enum AlarmCode
 
     /// <summary>The only voter cannot read a value that has left memory.</summary>
     ValueUnreadable,
+
+    /// <summary>An application uses over 90 % of its memory quota.</summary>
+    QuotaLow,
 }

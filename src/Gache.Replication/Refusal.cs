@@ -94,12 +94,23 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
         "the write would take the search indexes beyond their memory limit. Other keys, searches and deletes still work. "
         + "Delete keys, drop an index, or add memory");
 
-    /// <summary>Returns the refusal at a limit of <c>--overflow</c> or of the indexes; null for any other end.</summary>
+    private static Refusal QuotaFull { get; } = new(
+        RefusalCode.MemoryFull,
+        "the application has reached its memory quota. Reads and deletes still work. "
+        + "Delete keys, or ask the operator to raise the quota (gache app set --memory)");
+
+    /// <summary>The client's node repeats such a command, so only its own application waits.</summary>
+    private static Refusal AwaitsEviction { get; } =
+        new(RefusalCode.Overloaded, "the application writes faster than its keys are evicted", RetryAfter: TimeSpan.FromSeconds(1));
+
+    /// <summary>Returns the refusal at a quota, or at a limit of <c>--overflow</c> or of the indexes; null for any other end.</summary>
     public static Refusal? OfLimit(CommandEnd end) => end switch
     {
         CommandEnd.NoBacklogMemory => BacklogMemoryFull,
         CommandEnd.NoBacklogDisk => BacklogDiskFull,
         CommandEnd.NoIndexSpace => IndexesFull,
+        CommandEnd.NoQuota => QuotaFull,
+        CommandEnd.AwaitsEviction => AwaitsEviction,
         _ => null,
     };
 }

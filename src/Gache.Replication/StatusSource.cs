@@ -49,6 +49,7 @@ internal sealed class StatusSource(
     private (ulong Revision, long Keys, long ExpiringKeys, long Bytes, uint Level) figures;
     private IReadOnlyList<DatabaseSize> databases = [];
     private IReadOnlyDictionary<int, ApplicationSize> applications = ApplicationSize.None;
+    private Alarm? quotaAlarm;
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
     private (Alarm? Alarm, string Prefixes) backlog = (null, "");
@@ -86,6 +87,7 @@ internal sealed class StatusSource(
             indexSpace = (space.Indexes.Alarm, Math.Min(space.Indexes.LimitBytes, space.MemoryBoundBytes));
             overflow = (store.Cold.ListedBytes, store.Cold.Bytes, store.Cold.BlockingReads);
             (databases, applications) = (store.DatabaseSizes(), store.ApplicationSizes());
+            quotaAlarm = QuotaAlarm.Of(state, applications);
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
         else
@@ -273,6 +275,7 @@ internal sealed class StatusSource(
         if (store.HasImportMark) yield return ImportUnfinished;
         if (DescribeMemory(figures.Bytes, shard) is { } memory) yield return memory with { KeyDetail = backlog.Prefixes };
         if (backlog.Alarm is { } ofBacklog && !shard.IsMemoryFull && !space.IsLow) yield return ofBacklog;
+        if (quotaAlarm is not null) yield return quotaAlarm;
         if (space.Answers.Alarm is { } answers) yield return answers;
     }
 

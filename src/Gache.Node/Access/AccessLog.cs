@@ -71,7 +71,10 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
         if (before != after) LogApplication(log, by, address, to.Name, before, after);
 
         static string Describe(Application? one) =>
-            one is null ? "none" : one.IsRemoved ? "removed" : $"{one.Options}; passwords: {one.PasswordHashes.Count}";
+            one is null ? "none"
+            : one.IsRemoved ? "removed"
+            : $"memory {one.Options.MaxBytes}, evict {one.Options.Evict?.ToString() ?? "none"}, connections {one.MaxConnections}, "
+                + $"notifications '{Store.KeyEventLetters.Of(one.Options.Events)}', passwords {one.PasswordHashes.Count}";
     }
 
     /// <summary>Counts a refusal with the status 401 or 403.</summary>

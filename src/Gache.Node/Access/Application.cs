@@ -31,6 +31,9 @@ internal sealed record Application(ApplicationOptions Options)
     /// <summary>The SHA-256 of each password, the oldest first. There are two during a rotation.</summary>
     public IReadOnlyList<string> PasswordHashes { get; init; } = [];
 
+    /// <summary>The most connections at each node; 0 for half of those that the node takes.</summary>
+    public int MaxConnections { get; init; }
+
     /// <summary>True from the beginning of its removal until all its keys are deleted. It has no password then.</summary>
     public bool IsRemoved { get; init; }
 
@@ -51,6 +54,7 @@ internal sealed record Application(ApplicationOptions Options)
         new(ApplicationOptions.Parse(json.GetProperty("options"u8).GetString() ?? "") ?? throw new FormatException())
         {
             PasswordHashes = [.. json.GetProperty("sha256"u8).EnumerateArray().Select(static hash => hash.GetString() ?? "")],
+            MaxConnections = json.TryGetProperty("connections"u8, out JsonElement most) ? most.GetInt32() : 0,
             IsRemoved = json.TryGetProperty("removed"u8, out _),
         };
 
@@ -62,6 +66,7 @@ internal sealed record Application(ApplicationOptions Options)
         json.WriteStartArray("sha256"u8);
         foreach (string hash in PasswordHashes) json.WriteStringValue(hash);
         json.WriteEndArray();
+        if (MaxConnections > 0) json.WriteNumber("connections"u8, MaxConnections);
         if (IsRemoved) json.WriteBoolean("removed"u8, true);
         json.WriteEndObject();
     }

@@ -168,7 +168,7 @@ internal sealed class ShardRequest : StoreRequest
             KeyReport? report =
                 calls[count].Options.ReportsKeys ? new(keys.Revision, context.ReadByScripts = new(), keys.Changed = new()) : null;
             if (count == 0 || calls[count].Options.Mark != calls[count - 1].Options.Mark)
-                mark = keys is Rehearsal { WriteLimits.Backlog: not null } ? calls[count].Options.Mark?.Copy() : null;
+                mark = keys is Rehearsal { UsesMarks: true } ? calls[count].Options.Mark?.Copy() : null;
             ends[count] = Execute(calls[count], keys, context, replies, noSpace);
             (long began, now) = (now, Parts.Clock());
             calls[count].RunMicroseconds = Math.Max(calls[count].RunMicroseconds, now - began);

@@ -15,27 +15,27 @@ internal static class ApplicationConfig
 
     private static readonly SettingRow Events = SettingTable.Of(SettingId.Events);
 
-    /// <summary>Returns the application of a session, from this node's copy; null for other sessions, and after its removal.</summary>
-    public static Application? Of(RedisSession session) => Of(session.Host, session.Application);
-
-    /// <summary>Returns an application from this node's copy; null if there is none with this id.</summary>
-    public static Application? Of(RedisHost host, int id) => host.Access?.Rules?.Document.FindApplication(id);
-
     /// <summary>Returns the rows of CONFIG GET, with the application's own values in place of the cluster's.</summary>
     public static IEnumerable<ConfigRow> RowsOf(RedisSession session, IEnumerable<ConfigRow> ofCluster)
     {
-        ApplicationOptions options = Of(session)?.Options ?? new(session.Application, "");
+        (RedisHost host, int id) = (session.Host, session.Application);
         ConfigRow[] own =
         [
-            new(Events.Names[0], KeyEventLetters.Of(options.Events)),
-            new("maxmemory", $"{MemoryLimitOf(session.Host)}"),
-            new(ConfigTable.Policy, CacheKeys.NoPolicy),
+            new(Events.Names[0], KeyEventLetters.Of(host.FindApplication(id)?.Options.Events ?? KeyEvents.None)),
+            new("maxmemory", $"{MemoryLimitOf(host, id)}"),
+            new("maxclients", $"{host.MaxConnectionsOf(id)}"),
+            new(ConfigTable.Policy, PolicyOf(host, id)),
         ];
         return ofCluster.ExceptBy(own.Select(static row => row.Name), static row => row.Name).Concat(own);
     }
 
     /// <summary>Returns the most memory that an application's keys may have in this node's shard, in bytes.</summary>
-    public static long MemoryLimitOf(RedisHost host) => host.Shard?.Status.MaxStoreBytes ?? 0;
+    public static long MemoryLimitOf(RedisHost host, int application) =>
+        host.FindApplication(application) is { Options.MaxBytes: > 0 and var quota } ? quota : host.Shard?.Status.MaxStoreBytes ?? 0;
+
+    /// <summary>Returns the <c>maxmemory-policy</c> of an application.</summary>
+    public static string PolicyOf(RedisHost host, int application) =>
+        host.FindApplication(application)?.Options.Evict?.Policy ?? CacheKeys.NoPolicy;
 
     /// <summary>Answers CONFIG SET.</summary>
     public static async Task SetAsync(RedisSession session, RespArgs args, RespWriter reply)
@@ -50,7 +50,7 @@ internal static class ApplicationConfig
 
         // Spring Session sends this at each start, and the same value needs no write.
         bool isStored = ApplicationTable.None.After(session.Host.Live.Stored).Find(grant.Application)?.Events == events;
-        if (isStored && Of(session)?.Options.Events == events)
+        if (isStored && session.Host.FindApplication(grant.Application)?.Options.Events == events)
         {
             reply.Ok();
             return;

@@ -11,7 +11,6 @@ using Gache.Redis.Search;
 using Gache.Redis.Sentinel;
 using Gache.Replication;
 using Gache.Store;
-using Gache.Store.Eviction;
 using Gache.Store.Scans;
 using Gache.Store.Settings;
 
@@ -162,7 +161,7 @@ internal sealed class InfoText
         Line("connected_clients", seen.Length);
         Line("pubsub_clients", seen.Count(static one => one.Subscriber is { Count: > 0 }));
         Line("watching_clients", seen.Count(static one => one.Watch.Count > 0));
-        Line("maxclients", server.MaxClients());
+        Line("maxclients", server.MaxConnectionsOf(grant.Application));
         Line("blocked_clients", seen.Count(static one => one.Blocked is not null));
         Line("tracking_clients", seen.Count(static one => one.IsTracking));
     }
@@ -174,8 +173,8 @@ internal sealed class InfoText
         Size("used_memory_rss", bytes); // dashboards of job queues read this and the next
         Size("used_memory_peak", bytes);
         Line("used_memory_dataset", bytes);
-        Size("maxmemory", ApplicationConfig.MemoryLimitOf(server));
-        Line("maxmemory_policy", CacheKeys.NoPolicy);
+        Size("maxmemory", ApplicationConfig.MemoryLimitOf(server, grant.Application));
+        Line("maxmemory_policy", ApplicationConfig.PolicyOf(server, grant.Application));
     }
 
     private void WriteOwnStats() => Line("total_commands_processed", server.Node.Usage.Here(grant.Application).Calls);

@@ -39,6 +39,7 @@ internal static class NodeAnswer
         {
             error = await session.Login.LogInAsync(login.Name, login.Secret).ConfigureAwait(false);
             session.FollowLogin();
+            error ??= RefuseIfTooMany(session);
         }
 
         int? watchedBefore = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved ? session.Watch.Count : null;
@@ -68,6 +69,15 @@ internal static class NodeAnswer
         session.IsEnding |= session.HasKilledItself;
         if (reply.Unflushed >= session.Host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
         if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
+    }
+
+    /// <summary>Ends a connection that has logged in beyond the limit of its application. Returns the error, or null.</summary>
+    private static RespError? RefuseIfTooMany(RedisSession session)
+    {
+        if (session.Usage is not { } usage || usage.Connections <= session.Host.MaxConnectionsOf(session.Application)) return null;
+        usage.CountRefusal();
+        session.IsEnding = true;
+        return "ERR max number of clients reached: the application has too many connections to this node (gache app set --connections)";
     }
 
     /// <summary>Ends the commands that ran with the last one. That one has the time of all.</summary>

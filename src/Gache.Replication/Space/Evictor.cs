@@ -5,6 +5,7 @@ using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Replication.Space;
@@ -16,10 +17,12 @@ internal sealed class Evictor
     private readonly KeyValueStore store;
     private readonly SpaceWatch space;
     private readonly Rehearser rehearser;
-    private readonly CacheKeys keys;
+    private readonly CacheKeys? keys;
     private readonly RecentReads reads;
-    private readonly ColdKeys cold;
+    private readonly Caches cold;
     private readonly long plannedBytes; // the limit for which the table of reads was made
+    private ApplicationTable followed = ApplicationTable.None;
+    private bool wasForQuota; // the last search
     private (ulong Term, ulong Index) lastEntry;
     private long emptySearchTick = -1;
     private long sweptGoal; // the store's SweptBytes when the items of all evicted collections are deleted
@@ -28,22 +31,26 @@ internal sealed class Evictor
     private bool hasLogged;
 
     /// <summary>Begins to follow the reads and writes of the store.</summary>
-    private Evictor(StepState state, SpaceWatch space, Rehearser rehearser, CacheKeys keys)
+    private Evictor(StepState state, SpaceWatch space, Rehearser rehearser, CacheKeys? keys)
     {
         (this.state, store, this.space, this.rehearser, this.keys) = (state, state.Store, space, rehearser, keys);
         plannedBytes = space.OwnLimitBytes;
-        store.Reads = reads = new RecentReads(keys, plannedBytes);
-        store.Observe(cold = new ColdKeys(store, keys, reads));
+        store.Observe(cold = new Caches(store, keys, plannedBytes));
+        store.Reads = reads = cold.Reads;
+        MakesSpaceFor = application => CanEvict && cold.ExcessOf(application) > 0;
     }
 
-    /// <summary>The keys that may go.</summary>
-    public CacheKeys Keys => keys;
+    /// <summary>The keys of ordinary users that may go; null if only applications have caches.</summary>
+    public CacheKeys? Keys => keys;
 
-    /// <summary>True if <see cref="Evict"/> has work.</summary>
+    /// <summary>Returns true if an application is near its quota, and has keys that will be evicted.</summary>
+    public Func<int, bool> MakesSpaceFor { get; }
+
+    /// <summary>True if <see cref="Evict"/> has work for the memory of the whole store.</summary>
     public bool HasWork => ExcessBytes > 0 && CanEvict && cold.MayExist && !IsPending;
 
-    /// <summary>True if that work is due although no write waits for it. A search that finds nothing is repeated once a tick.</summary>
-    public bool IsDue => emptySearchTick != state.NowTick && HasWork;
+    /// <summary>True if that work is due although no write waits, or a quota needs some. An empty search is repeated once a tick.</summary>
+    public bool IsDue => emptySearchTick != state.NowTick && (HasWork || HasQuotaWork);
 
     /// <summary>True unless the cache is empty, or nothing may be evicted now.</summary>
     public bool WillFreeMemory => CanEvict && (cold.MayExist || IsPending || store.IsBehind);
@@ -53,6 +60,8 @@ internal sealed class Evictor
 
     /// <summary>An import would apply later changes to an evicted key, and leave a part of it.</summary>
     private bool CanEvict => store.FeatureLevel >= FeatureLevels.Third && state.NoWrites is null && !store.HasImportMark;
+
+    private bool HasQuotaWork => store.Applications.HasCaches && CanEvict && !IsPending && cold.IsAnyOverQuota;
 
     private bool IsPending => lastEntry.Term == state.Core.Term && lastEntry.Index > state.AppliedIndex;
 
@@ -79,10 +88,16 @@ internal sealed class Evictor
     {
         CacheKeys? wanted = state.Settings.MayEvict ? state.Settings.Values.Evict ?? state.Options.Evict : null;
         bool isOutgrown = space.OwnLimitBytes / 2 > state.Evictor?.plannedBytes;
-        if (wanted?.ToString() == state.Evictor?.keys.ToString() && !isOutgrown) return;
-        if (state.Evictor is { } old) state.Store.StopObserving(old.cold);
-        (state.Store.Reads, space.ToleratedBytes) = (null, 0);
-        state.Evictor = wanted is null ? null : new Evictor(state, space, rehearser, wanted);
+        bool isNeeded = wanted is not null || state.Store.Applications.HasCaches;
+        if (wanted?.ToString() != state.Evictor?.keys?.ToString() || isOutgrown || isNeeded != (state.Evictor is not null))
+        {
+            if (state.Evictor is { } old) state.Store.StopObserving(old.cold);
+            (state.Store.Reads, space.ToleratedBytes) = (null, 0);
+            state.Evictor = isNeeded ? new Evictor(state, space, rehearser, wanted) : null;
+        }
+
+        if (state.Evictor is { } present && present.followed != state.Store.Applications)
+            present.cold.Follow(present.followed = state.Store.Applications);
     }
 
     /// <summary>Returns true if writes must wait for memory that will be freed. They would be refused otherwise.</summary>
@@ -105,10 +120,14 @@ internal sealed class Evictor
     public void Evict(bool isUrgent)
     {
         // A little more than the excess goes, or each batch of writes would need an entry of removals.
-        long wantedBytes = ExcessBytes + (space.MemoryBoundBytes / 256); // a rehearsal would hide the old records
+        // A rehearsal would hide the old records, so the bytes are measured before it. The store and the quotas take turns.
+        wasForQuota = !isUrgent && (!HasWork || (!wasForQuota && HasQuotaWork));
+        (ColdKeys cache, long wantedBytes) =
+            wasForQuota ? cold.FindOverQuota() : (cold.FindLargest(), ExcessBytes + (space.MemoryBoundBytes / 256));
         sweptGoal = store.SweptBytes + UnsweptBytes;
-        if (isUrgent) cold.Hurry();
-        if (rehearser.ProposeOwn(rehearsal => RemoveColdKeys(rehearsal, wantedBytes))) lastEntry = (state.Core.Term, state.Core.LastIndex);
+        if (isUrgent || wasForQuota) cache.Hurry();
+        bool hasEntry = rehearser.ProposeOwn(rehearsal => RemoveColdKeys(rehearsal, cache, wantedBytes));
+        if (hasEntry) lastEntry = (state.Core.Term, state.Core.LastIndex);
         else emptySearchTick = state.NowTick;
     }
 
@@ -130,19 +149,19 @@ internal sealed class Evictor
         foreach (uint hash in message.Hashes) reads.Note(hash, store.Revision);
     }
 
-    private void RemoveColdKeys(Rehearsal rehearsal, long wantedBytes)
+    private void RemoveColdKeys(Rehearsal rehearsal, ColdKeys cache, long wantedBytes)
     {
         store.Reads = null; // a removal is no use, and would take the place of one
-        foreach (byte[] key in cold.Search(wantedBytes))
+        foreach (byte[] key in cache.Search(wantedBytes))
         {
             if (rehearsal.IsFull) break;
-            Invariant.Holds(keys.Contains(key), "a key would be evicted that --evict does not name");
+            Invariant.Holds(cache.Keys.Contains(key), "a key would be evicted that --evict does not name");
             rehearsal.BeginCommand(Slot.Of(key), outdated: null);
             long itemBytes = rehearsal.Find(key).Head?.ItemBytes ?? 0;
             if (rehearsal.Remove(key)) rehearsal.Notify(KeyEvents.Evicted, "evicted"u8, key);
             rehearsal.EndCommand(out bool hasChanged);
             if (hasChanged) sweptGoal += itemBytes;
-            if (hasChanged && state.Counters.EvictedKeys++ == 0) state.Logger.Evicts(keys);
+            if (hasChanged && state.Counters.EvictedKeys++ == 0) state.Logger.Evicts(cache.Keys);
         }
 
         store.Reads = reads;

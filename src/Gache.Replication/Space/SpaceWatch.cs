@@ -136,7 +136,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     private double UsedReserve => Math.Max(0, -FreeMemoryBytes * 16.0 / MemoryBoundBytes);
 
     /// <summary>Returns the limits of the next batch. Nothing changes them while it is proposed.</summary>
-    public WriteLimits LimitsWith(IndexedWrites? indexed) => new(WritableBytes, UsedReserve, IsLow, Backlog.Limits, indexed);
+    public WriteLimits LimitsWith(IndexedWrites? indexed) =>
+        new(WritableBytes, UsedReserve, IsLow, Backlog.Limits, indexed) { MakesSpaceFor = state.Evictor?.MakesSpaceFor };
 
     /// <summary>Returns the refusal for a write that meets the node's own limits; null while there is enough space.</summary>
     public Refusal? DescribeShortage() => !IsFull ? IsLow ? Refusals.DiskFull : null : new Refusal(

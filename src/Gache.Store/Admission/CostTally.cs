@@ -4,6 +4,7 @@ using Gache.Store.Blocks;
 using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Overflow;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Admission;
@@ -21,11 +22,17 @@ internal sealed class CostTally(KeyValueStore store)
     private (int Keys, long Items, bool GrowsQueue, bool GrowsStream, bool IsOnlyForWorkers) listed;
 
     /// <summary>The limits of the rehearsal.</summary>
-    public WriteLimits Limits { get; set => (field, IsOn) = (value, value.Backlog is not null || value.Indexed is not null); } =
-        WriteLimits.None;
+    public WriteLimits Limits
+    {
+        get;
+        set => (field, IsOn) = (value, value.Backlog is not null || value.Indexed is not null || store.Applications.HasQuotas);
+    } = WriteLimits.None;
 
     /// <summary>True if the limits need to know of each changed key.</summary>
     public bool IsOn { get; private set; }
+
+    /// <summary>True with <c>--overflow</c> or a quota.</summary>
+    public bool HasListedKeys => Limits.Backlog is not null || store.Applications.HasQuotas;
 
     /// <summary>Begins a command.</summary>
     public void Begin() => (cost, listed) = (default, default);
@@ -64,9 +71,10 @@ internal sealed class CostTally(KeyValueStore store)
         };
     }
 
-    /// <summary>Returns the size of a stored key; the default if no limit of listed or indexed keys counts it.</summary>
+    /// <summary>Returns the size of a stored key; the default if neither a quota nor a limit of listed or indexed keys counts it.</summary>
     public KeySize CountedSizeOf(int slot, BlockRecord record, bool isOld) =>
-        IsOn && (IsListed(record.Key) || (Limits.Indexed is not null && IsIndexed(record.Key, KeyValueStore.KindOf(record))))
+        IsOn && (IsListed(record.Key) || QuotaOwnerOf(record.Key) is not null
+            || (Limits.Indexed is not null && IsIndexed(record.Key, KeyValueStore.KindOf(record))))
             ? SizeOf(slot, record, isOld)
             : default;
 
@@ -75,6 +83,12 @@ internal sealed class CostTally(KeyValueStore store)
     {
         if (hasNewValue && old.IndexedBytes + now.IndexedBytes > 0)
             cost.IndexedBytes = (cost.IndexedBytes ?? 0) + now.IndexedBytes - old.IndexedBytes;
+
+        if (QuotaOwnerOf(key) is { } owner)
+        {
+            long growth = (cost.Quota?.GrowthBytes ?? 0) + (hasNewValue ? now.Bytes - old.Bytes : 0);
+            cost.Quota = new QuotaUse(owner.Id, owner.MaxBytes, growth, store.Table.Applications.Of(owner.Id));
+        }
 
         if (!IsListed(key)) return;
         listed.Keys++;
@@ -124,7 +138,7 @@ internal sealed class CostTally(KeyValueStore store)
         (cost.Stores, cost.Bytes, markedBytes) = (stores, growthBytes - Math.Min(0, cost.OverflowBytes), 0);
         if (cost.ListedBytes is not { } listedBytes) return cost;
         long bytes = Math.Min(listedBytes, growthBytes); // a move from an unlisted key does not grow the store
-        cost.ListedBytes = bytes;
+        cost.ListedBytes = cost.Quota is null ? bytes : null; // the limits of --overflow do not hold for an application
 
         // A stream beside other keys is a log of events, and no queue.
         cost.LengthensQueue = listed.Items > 0 && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1));
@@ -138,7 +152,12 @@ internal sealed class CostTally(KeyValueStore store)
         return cost with { IsAllowed = mark.Allows(bytes) };
     }
 
-    private bool IsListed(ReadOnlySpan<byte> key) => Limits.Backlog?.Keys.Contains(key) is true;
+    /// <summary>Returns true for a key that may hold jobs: one of <c>--overflow</c>, or one under a quota that is not evicted.</summary>
+    private bool IsListed(ReadOnlySpan<byte> key) =>
+        QuotaOwnerOf(key) is { } owner ? owner.Evict?.Names(key) is not true : Limits.Backlog?.Keys.Contains(key) is true;
+
+    private ApplicationOptions? QuotaOwnerOf(ReadOnlySpan<byte> key) =>
+        Databases.ApplicationOf(key) is > 0 and var id && store.Applications.Find(id) is { MaxBytes: > 0 } owner ? owner : null;
 
     private bool IsIndexed(ReadOnlySpan<byte> key, ValueKind kind) => Limits.Indexed is not null && store.Indexes!.Cover(key, kind);
 }

@@ -42,6 +42,9 @@ public record struct WriteCost
     /// <summary>True if the write moves or claims jobs.</summary>
     public bool MovesJobs { get; set; }
 
+    /// <summary>The use of its application's quota; null if the write changes no key of an application that has one.</summary>
+    public QuotaUse? Quota { get; set; }
+
     /// <summary>The rank among the writes to listed keys.</summary>
     public readonly WriteRank Rank =>
         MovesJobs ? WriteRank.Move
@@ -60,6 +63,13 @@ public record struct WriteCost
 
     private readonly bool IsTemporary => Expires || Reserve != ReserveShare.None;
 }
+
+/// <summary>The share of a write in the quota of an application, in bytes.</summary>
+/// <param name="Application">The application.</param>
+/// <param name="MaxBytes">Its quota.</param>
+/// <param name="GrowthBytes">The net growth of its keys by the write.</param>
+/// <param name="UsedBytes">The memory of its keys after the write.</param>
+public readonly record struct QuotaUse(int Application, long MaxBytes, long GrowthBytes, long UsedBytes);
 
 /// <summary>The probable sender of a write to listed keys. Lower ranks are refused first.</summary>
 public enum WriteRank

@@ -15,6 +15,12 @@ public readonly record struct WriteLimits(
     /// <summary>The ceiling of producers, in percent of the memory limit.</summary>
     public const int ProducerPercent = 85;
 
+    /// <summary>The ceiling of an application's workers, in percent of its quota.</summary>
+    private const int WorkerPercentOfQuota = 110;
+
+    /// <summary>Returns true if eviction is about to free memory of an application; null if nothing is evicted.</summary>
+    public Func<int, bool>? MakesSpaceFor { get; init; }
+
     /// <summary>The limits that refuse nothing.</summary>
     public static WriteLimits None => new(long.MaxValue);
 
@@ -29,7 +35,8 @@ public readonly record struct WriteLimits(
     /// <param name="indexedInBatchBytes">The growth of indexed keys by earlier writes of the batch; null if this one cannot wait.</param>
     /// <returns><see cref="CommandEnd.Done"/> if it goes, <see cref="CommandEnd.EntryFull"/> if it waits, or else the refusal.</returns>
     public CommandEnd Decide(in WriteCost cost, long? indexedInBatchBytes) =>
-        ExceedsBacklogMemory(cost) ? CommandEnd.NoBacklogMemory
+        ExceedsQuota(cost) ? MakesSpaceFor?.Invoke(cost.Quota!.Value.Application) is true ? CommandEnd.AwaitsEviction : CommandEnd.NoQuota
+        : ExceedsBacklogMemory(cost) ? CommandEnd.NoBacklogMemory
         : ExceedsBacklogDisk(cost) ? CommandEnd.NoBacklogDisk
         : ExceedsMemory(cost) || ExceedsDisk(cost) ? CommandEnd.NoSpace
         : cost.IndexedBytes is not null && indexedInBatchBytes >= Indexed?.BatchBytes ? CommandEnd.EntryFull
@@ -46,6 +53,15 @@ public readonly record struct WriteLimits(
         WriteRank.Worker => 95,
         _ => null,
     };
+
+    /// <summary>As with the node's limit, the last small write may pass the quota, and a group must fit as a whole.</summary>
+    private static bool ExceedsQuota(in WriteCost cost)
+    {
+        if (cost.Quota is not { GrowthBytes: > 0 } quota) return false;
+        bool isOfWorker = cost.IsOfWorker || cost.MovesJobs || cost.IsAllowed;
+        long ceilingBytes = isOfWorker ? quota.MaxBytes / 100 * WorkerPercentOfQuota : quota.MaxBytes;
+        return quota.UsedBytes - (cost.IsGroup ? 0 : quota.GrowthBytes) >= ceilingBytes;
+    }
 
     private bool ExceedsBacklogMemory(in WriteCost cost) => cost.ListedMemoryBytes > 0 && Backlog is { } backlog
         && backlog.UsedBytes + cost.ListedMemoryBytes > backlog.LimitBytes / 100 * CeilingOf(cost.Rank);

@@ -470,6 +470,12 @@ public enum CommandEnd
     /// <summary>The command makes indexed keys larger, and the search indexes are at their limit.</summary>
     NoIndexSpace,
 
+    /// <summary>The command makes an application's keys larger, and they are at its quota.</summary>
+    NoQuota,
+
+    /// <summary>The same, but the application's cache is being evicted. The command may run later.</summary>
+    AwaitsEviction,
+
     /// <summary>The command needs a value that is only on disk, and that cannot be read.</summary>
     Unreadable,
 

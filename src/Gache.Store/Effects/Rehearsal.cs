@@ -60,6 +60,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <summary>The mark of the present command's connection. Set it after <see cref="BeginCommand"/>.</summary>
     public WorkerMark? Mark { get; set; }
 
+    /// <summary>True if some limit treats workers better, so that commands need their <see cref="Mark"/>.</summary>
+    public bool UsesMarks => tally.HasListedKeys;
+
     /// <summary>The argument for <see cref="WorkerMark.Note"/>, if the last command was not refused.</summary>
     public int MarkedBytes { get; private set; }
 

@@ -29,16 +29,21 @@ public sealed class CacheKeys
     private static readonly SearchValues<char> StraySigns = SearchValues.Create("[]\"'“”‘’%");
 
     private readonly string text;
+    private readonly (int Database, string Prefix)[] parts;
 
-    private CacheKeys((int Database, string Prefix)[] parts, bool needExpiry)
+    private CacheKeys((int Database, string Prefix)[] parts, bool needExpiry, int application = 0)
     {
-        NeedExpiry = needExpiry;
+        (this.parts, NeedExpiry, Application) = (parts, needExpiry, application);
         Policy = parts.Length > 0 && !parts.Contains((0, "")) ? NoPolicy : needExpiry ? VolatileLru : AllKeysLru;
         NamesAllKeys = parts.Length == 0 || parts.Count(static part => part.Prefix.Length == 0) == Databases.Count;
-        Prefixes = parts.Length == 0 ? [[], [.. ReservedKeys.Prefix]] :
-            [.. parts.Select(static part => (byte[])[.. Databases.PrefixOf(part.Database), .. Encoding.UTF8.GetBytes(part.Prefix)])];
+        Prefixes = parts.Length > 0 ? [.. parts.Select(part => PrefixOf(part.Database, part.Prefix))]
+            : application == 0 ? [[], [.. ReservedKeys.Prefix]]
+            : [.. Enumerable.Range(0, Databases.Count).Select(number => PrefixOf(number, ""))];
         IEnumerable<string> items = parts.Select(static part => $"db{part.Database}/{part.Prefix}*").Order(StringComparer.Ordinal);
         text = string.Join(',', needExpiry ? items.Prepend(VolatileLru) : items);
+
+        byte[] PrefixOf(int number, string name) =>
+            [.. Databases.PrefixOf(Databases.Of(application, number)), .. Encoding.UTF8.GetBytes(name)];
     }
 
     /// <summary>The <c>maxmemory-policy</c> that clients see. Job queues check it, so it tells whether their locks may go.</summary>
@@ -46,6 +51,9 @@ public sealed class CacheKeys
 
     /// <summary>True if the list spares no key by its name or its database, like a policy of Redis.</summary>
     public bool NamesAllKeys { get; }
+
+    /// <summary>The application whose keys the list names; 0 for those of ordinary users.</summary>
+    public int Application { get; }
 
     /// <summary>True if only keys with an expiry may go.</summary>
     internal bool NeedExpiry { get; }
@@ -97,6 +105,9 @@ public sealed class CacheKeys
         return null;
     }
 
+    /// <summary>Returns the same list for the databases of an application.</summary>
+    public CacheKeys In(int application) => application == Application ? this : new(parts, NeedExpiry, application);
+
     /// <summary>Returns true if some key is in both lists, as far as its name tells.</summary>
     public bool Overlaps(CacheKeys other)
     {
@@ -111,10 +122,14 @@ public sealed class CacheKeys
     public bool Contains(ReadOnlySpan<byte> key)
     {
         foreach (byte[] prefix in Prefixes)
-            if (prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.StartsWith(prefix)) return Databases.ApplicationOf(key) == 0;
+            if (prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.StartsWith(prefix))
+                return Databases.ApplicationOf(key) == Application;
 
         return false;
     }
+
+    /// <summary>Returns true if a stored key may be evicted for its name alone, whether it has an expiry or not.</summary>
+    internal bool Names(ReadOnlySpan<byte> key) => !NeedExpiry && Contains(key);
 
     /// <summary>Returns the list in a form that is the same for all its spellings.</summary>
     public override string ToString() => text;

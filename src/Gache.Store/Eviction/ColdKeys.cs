@@ -20,6 +20,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     private const int WorkOfSeek = 4;
 
     private readonly List<UInt128> samples = []; // last uses of the keys that this lap has spared
+    private readonly bool[] isEmpty = new bool[keys.Prefixes.Length]; // by prefix
     private ulong[]? arrivals; // by slot: the shard's revision when the slot came from another shard
     private long spared;
     private (long Last, long Present) sparedBytes = (long.MaxValue, 0); // by laps
@@ -29,6 +30,9 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     private int lapsWithoutFind;
     private bool hasLapMetKeys;
     private (int Slot, int Prefix, byte[] After) hand = (0, 0, []);
+
+    /// <summary>The keys that may be evicted.</summary>
+    public CacheKeys Keys => keys;
 
     /// <summary>False if a whole lap has met no key, and none has come since.</summary>
     public bool MayExist { get; private set; } = true;
@@ -41,12 +45,14 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     {
         List<byte[]> found = [];
         var cursor = default(BlockCursor);
+        FindEmptyPrefixes();
         for (int work = 0; work < MaxWork && hand.Slot < Slot.Count; work++, MoveHand())
         {
             bool hasKeys = keys.NeedExpiry ? store.Table.Dues.AreThereIn(hand.Slot) : !store.Table.Blocks.IsEmpty(hand.Slot);
             if (!hasKeys || !store.IsServed(hand.Slot)) continue;
-            work += WorkOfSeek;
             byte[] prefix = keys.Prefixes[hand.Prefix];
+            if (keys.Application != 0 && store.KeyCountOf(hand.Slot, Databases.Of(prefix)) == 0) continue;
+            work += WorkOfSeek;
             for (store.SeekNext(ref cursor, hand.Slot, prefix, hand.After); store.FindMatch(ref cursor, hand.Slot, prefix);)
             {
                 BlockRecord record = cursor.Record;
@@ -105,7 +111,18 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     private static long BytesOf(BlockRecord record) =>
         record.Length + record.OutsideBytes + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
 
-    private void MoveHand() => hand = hand.Prefix + 1 < keys.Prefixes.Length ? (hand.Slot, hand.Prefix + 1, []) : (hand.Slot + 1, 0, []);
+    /// <summary>An application may list sixteen databases and use one. A lap through all would take sixteen times as long.</summary>
+    private void FindEmptyPrefixes()
+    {
+        for (int i = 0; keys.Application != 0 && i < isEmpty.Length; i++)
+            isEmpty[i] = store.Table.Reserved.KeysOf(Databases.Of(keys.Prefixes[i])) == 0;
+    }
+
+    private void MoveHand()
+    {
+        int next = Array.IndexOf(isEmpty, false, hand.Prefix + 1);
+        hand = next >= 0 ? (hand.Slot, next, []) : (hand.Slot + 1, Math.Max(0, Array.IndexOf(isEmpty, false)), []);
+    }
 
     private bool MayGo(BlockRecord record) =>
         (!keys.NeedExpiry || (record.Expires && keys.Contains(record.Key))) && !store.Table.Flushed.Contains(hand.Slot, record);

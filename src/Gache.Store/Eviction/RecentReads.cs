@@ -4,9 +4,9 @@ namespace Gache.Store.Eviction;
 
 /// <summary>Remembers at which revision of the shard the keys of a cache were last read. It is not replicated state.</summary>
 /// <remarks>A hash of the key chooses one place in a fixed table, and a later read takes that place. Owned by the store's owner.</remarks>
-/// <param name="keys">The keys that may be evicted.</param>
+/// <param name="mayBeEvicted">Returns true for the stored keys that may be evicted.</param>
 /// <param name="maxStoreBytes">The limit of the store's memory. The table takes less than a hundredth of it.</param>
-public sealed class RecentReads(CacheKeys keys, long maxStoreBytes)
+public sealed class RecentReads(Func<ReadOnlySpan<byte>, bool> mayBeEvicted, long maxStoreBytes)
 {
     /// <summary>The most hashes that <see cref="TakeUnreported"/> returns.</summary>
     public const int MaxUnreported = 16_384;
@@ -31,7 +31,7 @@ public sealed class RecentReads(CacheKeys keys, long maxStoreBytes)
     /// <summary>Records a read of any key.</summary>
     internal void Note(ReadOnlySpan<byte> key, ulong revision)
     {
-        if (!keys.Contains(key)) return;
+        if (!mayBeEvicted(key)) return;
         uint hash = Crc32C.Compute(key);
         Note(hash, revision);
         if (Reports && unreported.Count < MaxUnreported) unreported.Add(hash);

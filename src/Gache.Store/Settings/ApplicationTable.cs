@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Store.Eviction;
 
 namespace Gache.Store.Settings;
 
@@ -10,18 +11,26 @@ public sealed record ApplicationOptions(int Id, string Name)
     /// <summary>The keyspace notifications that it wants.</summary>
     public KeyEvents Events { get; init; }
 
+    /// <summary>Its quota: the most memory of its keys in each shard, in bytes; 0 for none.</summary>
+    public long MaxBytes { get; init; }
+
+    /// <summary>Its keys that may be evicted; null for none. A list names the databases as its clients do.</summary>
+    public CacheKeys? Evict { get; init => field = value?.In(Id); }
+
     /// <summary>Reads what <see cref="ToString"/> wrote. Returns null for anything else. It ignores further fields.</summary>
     public static ApplicationOptions? Parse(string line)
     {
         ArgumentNullException.ThrowIfNull(line);
-        if (line.Split(' ') is not [var id, var name, var events, ..]) return null;
-        return NumberIn(id) is > 0 and <= Databases.MaxApplication and var number && NumberIn(events) is { } classes
-            ? new((int)number, name) { Events = (KeyEvents)classes }
+        if (line.Split(' ') is not [var id, var name, var events, var quota, var evict, ..]) return null;
+        if (NumberIn(id) is not (> 0 and <= Databases.MaxApplication and var number)) return null;
+        return (NumberIn(events), NumberIn(quota)) is ({ } classes, { } bytes)
+            ? new((int)number, name) { Events = (KeyEvents)classes, MaxBytes = bytes, Evict = CacheKeys.ParseTyped(evict, out _) }
             : null;
     }
 
     /// <summary>Returns the options as one line, with blanks between the fields. This is a format.</summary>
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Id} {Name} {(int)Events}");
+    public override string ToString() =>
+        string.Create(CultureInfo.InvariantCulture, $"{Id} {Name} {(int)Events} {MaxBytes} {Evict?.ToString() ?? "none"}");
 
     private static long? NumberIn(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
@@ -42,6 +51,7 @@ public sealed class ApplicationTable
         {
             byId[one.Id] = one;
             if (one.Events.AreOn()) AllEvents |= one.Events;
+            (HasQuotas, HasCaches) = (HasQuotas || one.MaxBytes > 0, HasCaches || one.Evict is not null);
         }
     }
 
@@ -50,6 +60,12 @@ public sealed class ApplicationTable
 
     /// <summary>The options of all applications.</summary>
     public IReadOnlyCollection<ApplicationOptions> All => byId.Values;
+
+    /// <summary>True if some application has a quota.</summary>
+    public bool HasQuotas { get; }
+
+    /// <summary>True if some application has keys that may be evicted.</summary>
+    public bool HasCaches { get; }
 
     /// <summary>The notifications that any application wants.</summary>
     internal KeyEvents AllEvents { get; }

@@ -56,6 +56,12 @@ internal sealed class ApplicationCluster : IAsyncDisposable
         return ((int)answer.StatusCode, JsonElement.Parse(text.StartsWith('{') ? text : "{}"));
     }
 
+    public async Task<string> GetTextAsync(int node, string path)
+    {
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", "root") } };
+        return await http.GetStringAsync($"http://{Nodes.Api(node)}{path}", TestContext.Current.CancellationToken);
+    }
+
     public async Task<RespClient> LogInAsync(int node, string password)
     {
         RespClient client = await RespClient.OpenAsync(IPEndPoint.Parse(Nodes.Api(node)));

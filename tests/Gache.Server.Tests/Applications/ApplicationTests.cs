@@ -178,7 +178,8 @@ public sealed class ApplicationTests
     public async Task The_tool_adds_rotates_lists_and_removes()
     {
         await using ApplicationCluster cluster = await StartWithKeyAsync();
-        string first = PasswordIn(await cluster.TypeAsync("app add shop"));
+        string first = PasswordIn(await cluster.TypeAsync("app add shop --memory 2MiB --evict db2 --connections 9"));
+        Assert.Contains("2GiB", await cluster.TypeAsync("app set shop --memory 1.5G", exitCode: 64), StringComparison.Ordinal);
         Assert.DoesNotContain("://", await cluster.TypeAsync("app add shop"), StringComparison.Ordinal);
         Assert.Contains("is not 'default'", await cluster.TypeAsync("app add default", exitCode: 1), StringComparison.Ordinal);
         await cluster.TypeAsync("app set nothing --rotate", exitCode: 1);
@@ -193,7 +194,7 @@ public sealed class ApplicationTests
         Assert.True(await old.IsClosedAsync());
         await PlayAsync(present, $"GET a => \"1\"\nAUTH {first} => -WRONGPASS");
         await Polling.UntilAsync(async () =>
-            System.Text.RegularExpressions.Regex.IsMatch(await cluster.TypeAsync("app list"), @"shop +\d+ \w+ +3 +1 "));
+            System.Text.RegularExpressions.Regex.IsMatch(await cluster.TypeAsync("app list"), @"shop +\d+ \w+ +2MiB +3 +1 .* db2/"));
 
         Assert.Contains("deletes 3 keys", await cluster.TypeAsync("app remove shop", exitCode: 1), StringComparison.Ordinal);
         Assert.Contains("restore point", await cluster.TypeAsync("app remove shop --yes"), StringComparison.Ordinal);
@@ -206,8 +207,7 @@ public sealed class ApplicationTests
 
         async Task<int> StoredKeysAsync(int node)
         {
-            using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", "root") } };
-            string page = await http.GetStringAsync($"http://{cluster.Nodes.Api(node)}/metrics", TestContext.Current.CancellationToken);
+            string page = await cluster.GetTextAsync(node, "/metrics");
             string line = page.Split('\n').Single(one => System.Text.RegularExpressions.Regex.IsMatch(one, "^gache_store_keys[ {]"));
             return int.Parse(line.Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture);
         }

@@ -31,6 +31,9 @@ internal static class RedisCounts
 
     /// <summary>An application has looked for a key that it had written.</summary>
     public const string ApplicationChecks = "keys of applications that were checked";
+
+    /// <summary>A write was refused for the quota of its application.</summary>
+    public const string QuotaRefusals = "writes that met a quota";
     public const string SettingChanges = "changes by CONFIG SET that were checked at once";
     public const string Evictions = "evictions";
     public const string Invalidations = "invalidated keys";

@@ -1,15 +1,19 @@
 using Gache.Node.Access;
 using Gache.Node.Applications;
 using Gache.Store.Commands;
+using Gache.Store.Eviction;
 
 namespace Gache.Simulation.Redis;
 
 /// <summary>
 /// Two applications and an ordinary user write the same names, and flush (P13). Each value names its writer, so a read shows a leak.
-/// An application's keys are lost only by its own flush. Sometimes one is removed, and another takes its place.
+/// An application's keys are lost only by its own flush, although it fills its quota and has a cache beside them.
+/// Sometimes one is removed, and another takes its place.
 /// </summary>
 internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWorkload
 {
+    private const int QuotaBytes = 8 << 10;
+    private const int CacheDatabase = 5;
     private const int OrdinaryDatabase = 2; // no other workload flushes it
 
     private readonly Tenant[] tenants = [new("shop"), new("blog")];
@@ -28,6 +32,9 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
         tenant.IsBusy = false;
     }
 
+    private static Application Limit(Application one) =>
+        one with { Options = one.Options with { MaxBytes = QuotaBytes, Evict = CacheKeys.ParseTyped($"db{CacheDatabase}", out _) } };
+
     /// <summary>Adds or removes an application. A node that dies never answers, so the wait has an end.</summary>
     private async Task ChangeAsync(Tenant tenant, RedisProcess node)
     {
@@ -38,8 +45,7 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
             var caller = new Operator(Grant.Administrator, Grant.Administrator.Present, "operator");
             if (tenant.State == TenantState.Missing)
             {
-                ChangedApplication added =
-                    await changes.AddAsync(caller, tenant.Name, tenant.Password, static one => one).ConfigureAwait(false);
+                ChangedApplication added = await changes.AddAsync(caller, tenant.Name, tenant.Password, Limit).ConfigureAwait(false);
                 if (added.Application is not null && !over.Task.IsCompleted) tenant.State = TenantState.Added;
             }
             else if (await changes.RemoveAsync(caller, tenant.Name).ConfigureAwait(false) is var (isComplete, why)
@@ -69,6 +75,9 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
         if (replies[1] is { IsExecuted: true, IsError: false, IsNull: false } old && old.Text != tenant.Name)
             redis.World.Fail(new("an application saw a foreign key", $"{tenant.Name} got {old} for {shared}"));
 
+        if (replies[2].IsError && $"{replies[2]}".Contains("OOM", StringComparison.Ordinal)) redis.Count(RedisCounts.QuotaRefusals);
+        await own.SendAsync($"SELECT {CacheDatabase}", $"SET {redis.NewKey()} {redis.NewValue()}", $"SELECT {OrdinaryDatabase}")
+            .ConfigureAwait(false);
         if (replies[2] is { IsExecuted: true, IsError: false }) tenant.Kept?.Add(fresh);
         if (tenant.Kept is [_, ..] kept && random.Pick(kept) is var key
             && (await own.SendAsync($"EXISTS {key}").ConfigureAwait(false))[0] is { IsExecuted: true, IsError: false } exists)

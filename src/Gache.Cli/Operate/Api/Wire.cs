@@ -276,13 +276,14 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 /// <summary>An application, as <c>/apps</c> shows it. Only the list has its figures, and only a change its password.</summary>
 internal sealed record AppJson(
     [property: JsonRequired] string Name, int Passwords, bool Removing, string? Password, string? Warning,
-    long Keys, long UsedBytes, long OpenConnections, long Calls, long Refusals, long RunMicroseconds);
+    long MemoryBytes, string? Evict, long Keys, long UsedBytes, long OpenConnections, long Calls, long Refusals, long RunMicroseconds);
 
 /// <summary>The answer to <c>GET /apps</c>.</summary>
 internal sealed record AppsJson([property: JsonRequired] AppJson[] Applications);
 
 /// <summary>The changes of an application. Null leaves a thing as it is.</summary>
-internal sealed record AppRequest(bool? Rotate = null, bool? RevokeOld = null);
+internal sealed record AppRequest(
+    long? MemoryBytes = null, string? Evict = null, int? Connections = null, bool? Rotate = null, bool? RevokeOld = null);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

@@ -23,6 +23,22 @@ internal sealed class AppCommand
     private readonly Option<bool> revokeOld = new("--revoke-old") { Description = "Revokes the older password, and ends its connections" };
     private readonly Option<bool> yes = new("--yes") { Description = "Removes without asking" };
 
+    private readonly Option<string?> memory = new("--memory")
+    {
+        HelpName = "SIZE", Description = "The application's memory quota in each shard, as in 2GiB. 0 removes it [none]",
+    };
+
+    private readonly Option<string?> evict = new("--evict")
+    {
+        HelpName = "LIST",
+        Description = "Evicts these keys of the application when its quota or the node is full, as in cache:,db2 or volatile-lru [none]",
+    };
+
+    private readonly Option<string?> connections = new("--connections")
+    {
+        HelpName = "COUNT", Description = "The most connections of the application at each node. 0 is the default [half of the node's]",
+    };
+
     private AppCommand(Terminal terminal, TimeProvider clock) => (this.terminal, this.clock) = (terminal, clock);
 
     /// <summary>Creates the command with all its subcommands.</summary>
@@ -32,8 +48,9 @@ internal sealed class AppCommand
 
     private static string[] RowOf(AppJson app, long allMicroseconds) =>
     [
-        Printable.Line(app.Name), ByteSize.Describe(app.UsedBytes), Number(app.Keys), Number(app.OpenConnections), Number(app.Calls),
-        Number(app.Refusals), $"{Number(100 * app.RunMicroseconds / Math.Max(1, allMicroseconds))} %",
+        Printable.Line(app.Name), ByteSize.Describe(app.UsedBytes), app.MemoryBytes > 0 ? ByteSize.Format(app.MemoryBytes) : "none",
+        Number(app.Keys), Number(app.OpenConnections), Number(app.Calls), Number(app.Refusals),
+        $"{Number(100 * app.RunMicroseconds / Math.Max(1, allMicroseconds))} %", Printable.Line(app.Evict ?? ""),
         app.Removing ? "removal unfinished: run gache app remove" : app.Passwords switch
         {
             0 => "no password: run gache app add", 1 => "", _ => "two passwords",
@@ -43,16 +60,17 @@ internal sealed class AppCommand
     private Command Create() => new(
         "app",
         "Adds and changes applications. Each sees a Redis server of its own.\n"
-        + "An application has its own password, databases 0 to 15 and channels. The nodes need --requirepass or a cluster key.\n"
+        + "An application has its own password, databases 0 to 15, channels and limits. The nodes need a password or a cluster key.\n"
         + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
         Subcommand("add", "Adds an application, and prints its URL with the password. A repeat changes no password",
-            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Put, cancel), name)
-            .WithExamples("gache app add shop"),
+            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Put, cancel), name, memory, evict, connections)
+            .WithExamples("gache app add shop --memory 2GiB"),
         Subcommand("list", "Lists the applications with their memory, keys, connections and commands", ListAsync)
             .WithExamples("gache app list"),
         Subcommand("set", "Changes an application while it runs",
-            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Patch, cancel), name, rotate, revokeOld)
+            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Patch, cancel),
+            name, memory, evict, connections, rotate, revokeOld)
             .WithExamples("gache app set shop --rotate"),
         Subcommand("remove", "Removes an application with all its keys", RemoveAsync, name, yes).WithExamples("gache app remove shop"),
     };
@@ -73,8 +91,10 @@ internal sealed class AppCommand
     private async Task<int> ChangeAsync(ParseResult parse, ClusterClient client, HttpMethod method, CancellationToken cancel)
     {
         bool adds = method == HttpMethod.Put;
-        var change = new AppRequest(!adds && parse.GetValue(rotate) ? true : null, !adds && parse.GetValue(revokeOld) ? true : null);
-        if (!adds && change == new AppRequest()) return terminal.Refuse(ToolExitCode.Usage, "give an option to change, such as --rotate");
+        if (ReadLimits(parse, out AppRequest change) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+        if (!adds && parse.GetValue(rotate)) change = change with { Rotate = true };
+        if (!adds && parse.GetValue(revokeOld)) change = change with { RevokeOld = true };
+        if (!adds && change == new AppRequest()) return terminal.Refuse(ToolExitCode.Usage, "give an option to change, such as --memory");
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(change, Wire.Default.AppRequest);
         Reply reply = await client.SendAsync(new Request(method, PathOf(parse), body), cancel).ConfigureAwait(false);
         if (reply.Read(Wire.Default.AppJson) is not { } app || !reply.IsSuccess) return Refuse(reply);
@@ -93,6 +113,22 @@ internal sealed class AppCommand
         return ToolExitCode.Done;
     }
 
+    /// <summary>Reads the options that both <c>add</c> and <c>set</c> have. Returns the mistake, or null.</summary>
+    private string? ReadLimits(ParseResult parse, out AppRequest limits)
+    {
+        limits = new AppRequest(Evict: parse.GetValue(evict));
+        if (parse.GetValue(memory) is { } size)
+        {
+            if (!ByteSize.TryParse(size, out long bytes)) return $"--memory takes a size, such as 2GiB{ByteSize.WhyNot(size)}";
+            limits = limits with { MemoryBytes = bytes };
+        }
+
+        if (parse.GetValue(connections) is not { } text) return null;
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int most)) return "--connections takes a whole number";
+        limits = limits with { Connections = most };
+        return null;
+    }
+
     private async Task<int> ListAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
     {
         Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
@@ -104,7 +140,7 @@ internal sealed class AppCommand
         }
 
         long allMicroseconds = all.Sum(static app => app.RunMicroseconds);
-        string[] head = ["NAME", "MEMORY", "KEYS", "CONNECTIONS", "CALLS", "REFUSALS", "TIME", ""];
+        string[] head = ["NAME", "MEMORY", "QUOTA", "KEYS", "CONNECTIONS", "CALLS", "REFUSALS", "TIME", "EVICT", ""];
         string[][] rows = all.Length == 0 ? [["There are no applications"]] : [head, .. all.Select(app => RowOf(app, allMicroseconds))];
         int[] widths = [.. rows[0].Select((_, column) => rows.Max(row => row[column].Length))];
         foreach (string[] row in rows)

@@ -18,6 +18,9 @@ internal sealed class ClientTurns(ShardGates gates, CommandDeadline deadline, Ac
     /// <summary>The gates of the node.</summary>
     public ShardGates Gates => gates;
 
+    /// <summary>The client's application, or 0. All clients of one get the same share together as those of another.</summary>
+    public int Application { get; set; }
+
     /// <summary>Estimates the client's commands.</summary>
     public CommandCosts Costs { get; } = new(gates.Scripts);
 
@@ -167,7 +170,7 @@ internal sealed class ClientTurns(ShardGates gates, CommandDeadline deadline, Ac
             // A socket loop reads its sockets between two large turns, so that small requests get in between.
             var claim = new TurnClaim(lane, work, gates.Router.ResumeOn(CallerThread.Current, isAfterPoll: !lane.IsSmall));
             turn.Waiting = claim;
-            lane.Queue.Add(claim);
+            lane.Queue.Add(claim, group: Application);
             startPolling();
             bool isGranted = await claim.Task.ConfigureAwait(false);
             turn.Waiting = null;

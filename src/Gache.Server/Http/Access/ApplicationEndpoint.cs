@@ -5,6 +5,7 @@ using Gache.Node.Access;
 using Gache.Node.Applications;
 using Gache.Node.Problems;
 using Gache.Node.Wiring;
+using Gache.Primitives;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Problems;
 
@@ -38,6 +39,9 @@ internal sealed class ApplicationEndpoint(NodeParts node)
     {
         json.WriteString("name"u8, application.Name);
         json.WriteNumber("passwords"u8, application.PasswordHashes.Count);
+        json.WriteNumber("memoryBytes"u8, application.Options.MaxBytes);
+        json.WriteString("evict"u8, application.Options.Evict?.ToString() ?? "none");
+        json.WriteNumber("connections"u8, application.MaxConnections);
         if (application.IsRemoved) json.WriteBoolean("removing"u8, true);
     }
 
@@ -75,7 +79,7 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         var request = ApplicationRequest.Read(body, takesPasswords: !adds);
         string password = AccessToken.Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(PasswordBytes));
         (Application? application, Declined? why) = request.Wrong is { } wrong ? new(null, new(ProblemTable.BodyMalformed, wrong))
-            : adds ? await node.Applications.AddAsync(caller, name, password, ApplicationRequest.Configure).ConfigureAwait(false)
+            : adds ? await node.Applications.AddAsync(caller, name, password, request.Configure).ConfigureAwait(false)
             : await node.Applications.ChangeAsync(caller, name, present => request.Change(present, password)).ConfigureAwait(false);
         if (application is null)
         {
@@ -89,9 +93,18 @@ internal sealed class ApplicationEndpoint(NodeParts node)
             json.WriteStartObject();
             WriteOptions(json, application);
             if (application.PasswordHashes.Contains(AccessRules.HashOf(password))) json.WriteString("password"u8, password);
-            if (why?.Detail is { } warning) json.WriteString("warning"u8, warning);
+            if ((why?.Detail ?? WarningOfQuotas()) is { } warning) json.WriteString("warning"u8, warning);
             json.WriteEndObject();
         })).ConfigureAwait(false);
+    }
+
+    private string? WarningOfQuotas()
+    {
+        double sum = node.Access?.Rules?.Document.Applications.Sum(static one => (double)one.Options.MaxBytes) ?? 0;
+        return node.Shard?.Status.MaxStoreBytes is > 0 and var limit && sum > limit
+            ? $"the quotas add up to {ByteSize.Describe(sum)}, but this node holds only {ByteSize.Describe(limit)}. "
+                + "A quota reserves nothing, so the applications together can fill the memory"
+            : null;
     }
 
     private async Task RemoveAsync(HttpContext context, Operator caller, string name)

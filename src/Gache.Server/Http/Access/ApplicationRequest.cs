@@ -2,14 +2,25 @@ using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Applications;
 using Gache.Node.Json;
+using Gache.Primitives;
+using Gache.Store.Eviction;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Http.Access;
 
 /// <summary>The body of a request that adds or changes an application. An option that it leaves out stays as it is.</summary>
 internal sealed record ApplicationRequest
 {
+    private const long LeastQuotaBytes = 1 << 20;
+
     /// <summary>The mistake in the body; null if it has none.</summary>
     public string? Wrong { get; private init; }
+
+    private long? MaxBytes { get; init; }
+
+    private string? Evict { get; init; }
+
+    private int? MaxConnections { get; init; }
 
     private bool Rotates { get; init; }
 
@@ -25,7 +36,12 @@ internal sealed record ApplicationRequest
         : new();
 
     /// <summary>Returns an application with the options of this request.</summary>
-    public static Application Configure(Application present) => present;
+    public Application Configure(Application present)
+    {
+        ApplicationOptions options = present.Options with { MaxBytes = MaxBytes ?? present.Options.MaxBytes };
+        if (Evict is not null) options = options with { Evict = CacheKeys.ParseTyped(Evict, out _) };
+        return present with { Options = options, MaxConnections = MaxConnections ?? present.MaxConnections };
+    }
 
     /// <summary>Returns an application with the options and the passwords that this request asks for.</summary>
     public ChangedApplication Change(Application present, string password)
@@ -36,8 +52,21 @@ internal sealed record ApplicationRequest
 
     private ApplicationRequest With(JsonProperty field, bool takesPasswords) => (field.Name, field.Value.ValueKind) switch
     {
+        ("memoryBytes", JsonValueKind.Number) => field.Value.TryGetInt64(out long bytes) && bytes is 0 or >= LeastQuotaBytes
+            ? this with { MaxBytes = bytes }
+            : this with { Wrong = $"a memory quota must be at least {ByteSize.Format(LeastQuotaBytes)}, or 0 for none" },
+        ("connections", JsonValueKind.Number) => field.Value.TryGetInt32(out int most) && most >= 0
+            ? this with { MaxConnections = most }
+            : this with { Wrong = "the limit of connections must be a whole number, or 0 for half of each node's" },
+        ("evict", JsonValueKind.String) => WithEvict(field.Value.GetString()!),
         ("rotate", JsonValueKind.True or JsonValueKind.False) when takesPasswords => this with { Rotates = field.Value.GetBoolean() },
         ("revokeOld", JsonValueKind.True or JsonValueKind.False) when takesPasswords => this with { RevokesOld = field.Value.GetBoolean() },
         _ => this with { Wrong = $"the field '{field.Name}' is unknown here, or has the wrong type" },
     };
+
+    private ApplicationRequest WithEvict(string list)
+    {
+        CacheKeys.ParseTyped(list, out string? error);
+        return this with { Evict = list, Wrong = error is null ? Wrong : $"the keys to evict are not valid: {error}" };
+    }
 }

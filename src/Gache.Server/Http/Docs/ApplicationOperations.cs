@@ -18,12 +18,18 @@ internal static class ApplicationOperations
         IsRequired = true, Example = "billing",
     };
 
-    private static readonly Field[] Options = [];
+    private static readonly Field[] Options =
+    [
+        new("memoryBytes", "integer", "its memory quota in each shard; 0 for none"),
+        new("evict", "string", "its keys that may be evicted, in the form of the option --evict"),
+        new("connections", "integer", "the most connections at each node; 0 for half of the node's limit"),
+    ];
 
     private static readonly Field[] Stored =
     [
         new("name", "string", "the application's name") { IsRequired = true },
         new("passwords", "integer", "the number of its passwords: 2 during a rotation") { IsRequired = true },
+        .. Options,
         new("removing", "boolean", "true if its removal has begun, and has not deleted all keys yet"),
     ];
 
@@ -59,7 +65,10 @@ internal static class ApplicationOperations
         {
             Words = "An application that exists keeps its password, and the options that you leave out.",
             Parameters = [Name],
-            Body = new Content(Json, "the options", Options) { IsRequired = false, Examples = ["{}"] },
+            Body = new Content(Json, "the options", Options)
+            {
+                IsRequired = false, Examples = ["""{"memoryBytes":2147483648,"evict":"cache:","connections":500}"""],
+            },
             Answers = [Changed],
             Problems = [.. ofAccess, PathUnknown, MemberTooOld],
             Curl = "-K op.curl -X PUT ADDRESS/apps/billing",
@@ -74,7 +83,7 @@ internal static class ApplicationOperations
                 new("rotate", "boolean", "true to make a second password"),
             ])
             {
-                Examples = ["""{"revokeOld":true,"rotate":true}"""],
+                Examples = ["""{"revokeOld":true,"rotate":true}""", """{"memoryBytes":0,"evict":"none","connections":0}"""],
             },
             Answers = [Changed],
             Problems = [.. ofAccess, UserUnknown],

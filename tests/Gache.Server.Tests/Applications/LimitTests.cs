@@ -1,0 +1,133 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using Gache.EndToEnd.Harness;
+using Xunit;
+using static Gache.Server.Tests.Applications.ApplicationCluster;
+
+namespace Gache.Server.Tests.Applications;
+
+/// <summary>An application at one of its limits costs the others nothing (P10).</summary>
+public sealed class LimitTests
+{
+    private const int QuotaBytes = 1 << 20;
+
+    private static readonly string Job = new('j', 2_000);
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task At_the_quota_producers_are_refused_but_workers_and_other_applications_are_not(int node)
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        string password = await cluster.AddAsync("shop", $$"""{"memoryBytes":{{QuotaBytes}}}""");
+        RespClient producer = await cluster.LogInAsync(node, password), worker = await cluster.LogInAsync(node, password);
+        RespClient other = await cluster.LogInAsync(node, await cluster.AddAsync("blog"));
+        int jobs = 0;
+        string reply;
+        while ((reply = await producer.AskAsync("LPUSH", "{b}queue", Job))[0] == ':')
+            Assert.InRange(++jobs, 1, QuotaBytes / Job.Length + 1);
+
+        Assert.StartsWith("-OOM", reply, StringComparison.Ordinal);
+        Assert.InRange(jobs, QuotaBytes / Job.Length * 9 / 10, int.MaxValue);
+        await PlayAsync(producer, $"SET {{b}}small v => -OOM\nCONFIG GET maxmemory => [\"maxmemory\" \"{QuotaBytes}\"]");
+        Assert.Equal(":1", await other.AskAsync("LPUSH", "{b}queue", Job));
+        await Polling.UntilAsync(async () => (await cluster.AskAsync(HttpMethod.Get, "/cluster/alarms")).Json.GetRawText()
+            is var alarms && alarms.Contains("quota-low", StringComparison.Ordinal) && alarms.Contains("shop", StringComparison.Ordinal));
+
+        // The worker stores each job again, with a stack trace, after the producer has taken the freed space.
+        for (int i = 0; i < 10; i++)
+        {
+            Assert.Contains(Job, await worker.AskLineAsync("RPOP {b}queue"), StringComparison.Ordinal);
+            while ((await producer.AskAsync("LPUSH", "{b}queue", Job))[0] == ':') { }
+            Assert.StartsWith(":", await worker.AskAsync("ZADD", "{b}later", "1", $"{i}{Job}trace"), StringComparison.Ordinal);
+        }
+
+        // A worker's writes end, too.
+        for (int i = 0; (await worker.AskAsync("HSET", "{b}unacked", $"{i}", Job))[0] == ':'; i++) Assert.InRange(i, 0, 60);
+        await cluster.AskAsync(HttpMethod.Patch, "/apps/shop", $$"""{"memoryBytes":{{2 * QuotaBytes}}}""");
+        await PlayAsync(producer, "SET {b}small v => OK");
+        await cluster.AskAsync(HttpMethod.Patch, "/apps/shop", $$"""{"memoryBytes":{{QuotaBytes}}}""");
+        await PlayAsync(producer, "SET {b}more v => -OOM\nFLUSHDB => OK\nSET {b}more v => OK");
+    }
+
+    [Theory]
+    [InlineData("cache:", "noeviction")]
+    [InlineData("volatile-lru", "volatile-lru")]
+    public async Task A_cache_at_its_quota_evicts_only_its_own_keys_and_refuses_nothing(string evict, string policy)
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        string options = $$"""{"memoryBytes":{{QuotaBytes}},"evict":"{{evict}}"}""";
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", options));
+        RespClient[] others = [await cluster.LogInAsync(0, await cluster.AddAsync("blog", options)), await cluster.LogInAsync(0, "root")];
+        foreach (RespClient other in others) await PlayAsync(other, "SET cache:theirs v EX 9000 => OK");
+        await PlayAsync(shop, $"SET lock v => OK\nCONFIG GET maxmemory-policy => [\"maxmemory-policy\" \"{policy}\"]");
+        await FillAsync(shop, megabytes: 8);
+        Assert.InRange(await UsedBytesAsync(shop), QuotaBytes / 2, QuotaBytes + (2 * Job.Length));
+        await PlayAsync(shop, "GET lock => \"v\"");
+        foreach (RespClient other in others) await PlayAsync(other, "GET cache:theirs => \"v\"");
+    }
+
+    [Fact]
+    public async Task At_the_limit_of_the_node_the_largest_cache_is_evicted()
+    {
+        await using ApplicationCluster cluster = await StartAsync("--max-memory", "32MiB");
+        RespClient large = await cluster.LogInAsync(0, await cluster.AddAsync("large", """{"evict":"cache:"}"""));
+        RespClient small = await cluster.LogInAsync(0, await cluster.AddAsync("small", """{"evict":"cache:"}"""));
+        RespClient jobs = await cluster.LogInAsync(0, await cluster.AddAsync("jobs"));
+        int written = await FillAsync(small, megabytes: 1);
+        await FillAsync(large, megabytes: 80);
+        await FillAsync(jobs, megabytes: 4);
+        await PlayAsync(small, $"DBSIZE => :{written}");
+        await PlayAsync(jobs, $"DBSIZE => :{4 * written}");
+
+        string warning = (await cluster.AskAsync(HttpMethod.Patch, "/apps/jobs", """{"memoryBytes":1073741824}""")).Json.GetRawText();
+        Assert.Contains("the quotas add up to 1 GiB", warning, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_login_beyond_the_limit_of_connections_is_refused_and_closed()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        string password = await cluster.AddAsync("shop", """{"connections":2}""");
+        RespClient first = await cluster.LogInAsync(0, password);
+        await cluster.LogInAsync(0, password);
+        await cluster.LogInAsync(1, password);
+        await cluster.LogInAsync(0, await cluster.AddAsync("blog"));
+        using RespClient third = await RespClient.OpenAsync(IPEndPoint.Parse(cluster.Nodes.Api(0)));
+        await PlayAsync(third, $"AUTH {password} => -ERR max number of clients reached");
+        Assert.True(await third.IsClosedAsync());
+        await PlayAsync(first, "QUIT => OK");
+        await Polling.UntilAsync(async () =>
+            Regex.IsMatch(await cluster.GetTextAsync(0, "/metrics"), """gache_app_connections\{[^}]*app="shop"[^}]*\} 1\b"""));
+        await cluster.LogInAsync(0, password);
+        Assert.Matches("""gache_app_refusals_total\{[^}]*app="shop"[^}]*\} 1\b""", await cluster.GetTextAsync(0, "/metrics"));
+    }
+
+    [Theory]
+    [InlineData("""{"memoryBytes":1000}""", "at least 1MiB")]
+    [InlineData("""{"evict":"allkeys-lru"}""", "to evict are not valid")]
+    [InlineData("""{"connections":-1}""", "whole number")]
+    [InlineData("""{"overflow":"q"}""", "unknown here")]
+    [InlineData("""{"rotate":true}""", "unknown here")]
+    [InlineData("[]", "JSON object")]
+    public void A_wrong_option_is_refused(string body, string text) => Assert.Contains(
+        text, Server.Http.Access.ApplicationRequest.Read(System.Text.Encoding.UTF8.GetBytes(body), takesPasswords: false).Wrong,
+        StringComparison.Ordinal);
+
+    /// <summary>Writes new keys with an expiry in deep pipelines, and returns their number. None may be refused.</summary>
+    private static async Task<int> FillAsync(RespClient client, int megabytes)
+    {
+        const int KeysOfMegabyte = 500;
+        for (int i = 0; i < megabytes; i++)
+        {
+            string[] lines = [.. Enumerable.Range(i * KeysOfMegabyte, KeysOfMegabyte).Select(key => $"SET cache:{key} {Job} EX 9000")];
+            Assert.Equal(["OK"], (await client.AskLinesAsync(lines)).Distinct());
+        }
+
+        return megabytes * KeysOfMegabyte;
+    }
+
+    private static async Task<long> UsedBytesAsync(RespClient client) => long.Parse(
+        Regex.Match(await client.AskLineAsync("INFO memory keyspace"), @"used_memory:(\d+)").Groups[1].Value,
+        System.Globalization.CultureInfo.InvariantCulture);
+}
