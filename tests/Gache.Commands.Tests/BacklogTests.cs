@@ -1,8 +1,10 @@
+using Gache.Store;
 using Gache.Store.Admission;
 using Gache.Store.Backlogs;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
+using Gache.Store.Slots;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -12,7 +14,7 @@ public sealed class BacklogTests : IDisposable
 {
     private const long LimitBytes = 100 << 20;
 
-    private static readonly CacheKeys Listed = CacheKeys.ParseOverflow("{q}:", out _)!;
+    private static readonly CacheKeys Listed = CacheKeys.ParseOverflow("{q}:,db1", out _)!;
 
     private readonly TestKeys keys = new();
 
@@ -139,6 +141,43 @@ public sealed class BacklogTests : IDisposable
             Enumerable.Range(0, 1_000).TakeWhile(_ => Run("RPUSH {q}:long MEDIUM", percent: 89) == CommandEnd.Done).Count();
     }
 
+    [Theory]
+    [InlineData(true, "LPUSH OLD small")]
+    [InlineData(false, "LPUSH OLD small")]
+    [InlineData(true, "SET OLD small")]
+    [InlineData(false, "SET OLD small")]
+    public void A_producer_that_replaces_a_flushed_or_expired_queue_is_no_worker(bool isFlushed, string command)
+    {
+        command = command.Replace("OLD", HideQueue(isFlushed), StringComparison.Ordinal);
+        keys.Mark = new WorkerMark();
+        (keys.HasSpace, keys.IsDiskLow) = (false, true); // the write frees memory, so it passes
+        Assert.Equal(CommandEnd.Done, Run(command, percent: 100));
+        Assert.False(keys.Mark.HasBytes);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_plain_write_over_a_flushed_or_expired_queue_is_no_worker(bool isFlushed)
+    {
+        byte[] write = Command.EncodeSet(System.Text.Encoding.ASCII.GetBytes(HideQueue(isFlushed)), "v"u8);
+        (keys.HasSpace, keys.Backlog) = (false, new BacklogLimits(Listed, LimitBytes, LimitBytes));
+        WriteCost cost = new PlainCost(keys.Store).Of(write, keys.WriteLimits);
+        Assert.Equal((false, CommandEnd.Done), (cost.IsOfWorker, keys.WriteLimits.Decide(cost, null)));
+    }
+
+    [Theory]
+    [InlineData("RPOP {q}:wait | SET {q}:old small")]
+    [InlineData("RPOP {q}:wait | DEL {q}other")]
+    public void A_mark_gets_only_the_bytes_of_jobs_that_a_command_could_see(string commands)
+    {
+        keys.Ask("SET", "{q}other", new string('o', 100_000));
+        HideQueue(isFlushed: false);
+        keys.Mark = new WorkerMark();
+        Assert.Equal(CommandEnd.Done, Run(commands, percent: 90));
+        Assert.InRange(keys.Mark.TakenBytes, 0, 100);
+    }
+
     [Fact]
     public void Pushes_below_the_limits_do_not_use_up_the_allowance()
     {
@@ -250,6 +289,32 @@ public sealed class BacklogTests : IDisposable
     [InlineData("db0", "db2", false)]
     public void Lists_overlap_if_a_key_can_be_in_both(string evict, string overflow, bool overlap) =>
         Assert.Equal(overlap, CacheKeys.ParseTyped(evict, out _)!.Overlaps(CacheKeys.ParseOverflow(overflow, out _)!));
+
+    /// <summary>Returns the key of a long queue that is flushed or has expired, and still is in the store.</summary>
+    private string HideQueue(bool isFlushed)
+    {
+        string key = isFlushed ? "\0gache/1/{q}:old" : "{q}:old";
+        for (int i = 0; i < 200; i++) keys.Ask("RPUSH", key, new string('j', 1_000));
+        if (isFlushed)
+        {
+            var flush = new Rehearsal(keys.Store, 64 << 10) { IsLong = true, FlushedAtOnce = 1 };
+            flush.Begin(keys.Now);
+            flush.BeginCommand(0, null);
+            Assert.Equal(FlushEnd.Marked, flush.Flush(new DatabaseFlush(1, 1, SlotSet.All), out _, out _));
+            flush.EndCommand(out _);
+            keys.Apply(Assert.Single(flush.End()));
+        }
+        else
+        {
+            // An entry deletes only a slice of the expired keys, and these come first.
+            for (int i = 0; i < 2_000; i++) keys.Ask("SET", $"{{q}}{i}", "v", "PX", "5");
+            keys.Ask("PEXPIRE", key, "6");
+            keys.Pass(10, 10);
+        }
+
+        Assert.InRange(keys.Store.RecordCountOf(Slot.Of("q"u8)), 10, int.MaxValue);
+        return key;
+    }
 
     private CommandEnd Run(string commands, int percent, bool isDiskShort = false, bool isOvergrown = false)
     {

@@ -19,7 +19,7 @@ internal sealed class CostTally(KeyValueStore store)
     private const int ShortQueueItems = 100;
 
     private WriteCost cost;
-    private (int Keys, long Items, bool GrowsQueue, bool GrowsStream, bool IsOnlyForWorkers) listed;
+    private (int Keys, long Items, long HiddenBytes, bool GrowsQueue, bool GrowsStream, bool IsOnlyForWorkers) listed;
 
     /// <summary>The limits of the rehearsal.</summary>
     public WriteLimits Limits
@@ -93,6 +93,7 @@ internal sealed class CostTally(KeyValueStore store)
         if (!IsListed(key)) return;
         listed.Keys++;
         cost.ListedBytes = (cost.ListedBytes ?? 0) + (hasNewValue ? now.Bytes - old.Bytes : 0);
+        if (old.IsHidden && hasNewValue) listed.HiddenBytes += old.Bytes;
         cost.OverflowBytes += hasNewValue ? now.OverflowBytes - old.OverflowBytes : 0;
         cost.Expires |= now.Expires;
         cost.IsOfWorker |= now.Items < old.Items && now.Kind != ValueKind.Stream; // producers trim streams
@@ -142,12 +143,15 @@ internal sealed class CostTally(KeyValueStore store)
 
         // A stream beside other keys is a log of events, and no queue.
         cost.LengthensQueue = listed.Items > 0 && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1));
-        bool counts = bytes < 0 ? cost.IsOfWorker : !listed.IsOnlyForWorkers;
+
+        // The memory that hidden or unlisted keys free holds no job, so a mark gets none of it.
+        long jobBytes = Math.Min(listedBytes + listed.HiddenBytes, Math.Max(0, growthBytes + listed.HiddenBytes));
+        bool counts = jobBytes < 0 ? cost.IsOfWorker : !listed.IsOnlyForWorkers;
         cost.IsOfWorker |= listed.IsOnlyForWorkers || (bytes > 0 && mark?.PaysFor(bytes) is true);
         if (mark is null) return cost;
 
         // A worker that adds follow-up jobs must keep its allowance for the day on which it needs it.
-        if (counts) markedBytes = (int)Math.Clamp(bytes, -int.MaxValue, int.MaxValue);
+        if (counts) markedBytes = (int)Math.Clamp(jobBytes, -int.MaxValue, int.MaxValue);
         if (markedBytes > mark.TakenBytes && Limits.Decide(cost, null) == CommandEnd.Done) markedBytes = mark.TakenBytes;
         return cost with { IsAllowed = mark.Allows(bytes) };
     }
@@ -173,4 +177,10 @@ internal readonly record struct KeySize(ValueKind Kind, bool Expires, long Items
 {
     /// <summary>The number of its items if it can be a queue; else 0.</summary>
     public long QueuedItems => Kind is ValueKind.List or ValueKind.SortedSet or ValueKind.Stream ? Items : 0;
+
+    /// <summary>True if the key is flushed or has expired, and is not deleted yet.</summary>
+    public bool IsHidden { get; private init; }
+
+    /// <summary>Returns the size of a hidden key. A write that replaces it frees its memory, but takes no item from it.</summary>
+    public KeySize AsHidden() => this with { Items = 0, IsHidden = true };
 }

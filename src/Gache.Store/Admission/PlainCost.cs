@@ -73,6 +73,7 @@ public sealed class PlainCost(KeyValueStore store)
         int slot = Slot.Of(key);
         bool exists = store.TryGet(slot, key, out ValueRef value);
         KeySize old = store.Table.Blocks.TryFind(slot, key, out BlockRecord record) ? tally.SizeOf(slot, record, isOld: true) : default;
+        if (!exists) old = old.AsHidden();
         KeySize now = kind switch
         {
             CommandKind.Delete => default,

@@ -37,8 +37,7 @@ public sealed partial class Rehearsal
     private void NoteExistence(int slot, ReadOnlyMemory<byte> key)
     {
         if ((existedAtLastEvent ??= new(ByteKeys.Instance)).ContainsKey(key)) return;
-        existedAtLastEvent[key] = table.Blocks.TryFind(slot, key.Span, out BlockRecord record) && !table.Flushed.Contains(slot, record)
-            && !PassedIn(slot).Ends(record.Due) && !FieldDues.Of(record).AreAllOver(PassedIn(slot));
+        existedAtLastEvent[key] = table.Blocks.TryFind(slot, key.Span, out BlockRecord record) && !IsOver(slot, record);
     }
 
     /// <summary>Unlike a message, an event is taken when disk space is short. A removal must work then.</summary>

@@ -295,6 +295,16 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     private static int SizeOf(BlockRecord record) => record.Length + record.OutsideBytes;
 
+    /// <summary>Returns true if a key is flushed, or has expired by the time of the rehearsal.</summary>
+    private bool IsOver(int slot, BlockRecord record) =>
+        table.Flushed.Contains(slot, record) || PassedIn(slot).Ends(record.Due) || FieldDues.Of(record).AreAllOver(PassedIn(slot));
+
+    private KeySize CountedSizeOf(int slot, BlockRecord old)
+    {
+        KeySize size = tally.CountedSizeOf(slot, old, isOld: true);
+        return size.Bytes > 0 && IsOver(slot, old) ? size.AsHidden() : size;
+    }
+
     private ulong DueOf(int slot, ReadOnlyMemory<byte> key, Expiry expiry) => expiry.Kind switch
     {
         ExpiryKind.Keep => TryFind(slot, key, out BlockRecord present) ? present.Due : 0,
@@ -326,7 +336,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!isKnown)
         {
             change = undo.Keep(slot, key.Span) is { } old
-                ? new ChangedKey(slot, SizeOf(old), null, Old: tally.CountedSizeOf(slot, old, isOld: true))
+                ? new ChangedKey(slot, SizeOf(old), null, Old: CountedSizeOf(slot, old))
                 : new ChangedKey(slot, 0, null);
         }
 
