@@ -25,7 +25,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
     private readonly WorkerMark mark;
 
     /// <summary>Creates the connection. Its session waits while so many bytes of replies are unread.</summary>
-    public RestConnection(HttpContext context, int bufferBytes)
+    public RestConnection(HttpContext context, Grant grant, int bufferBytes)
     {
         replies = new Pipe(new PipeOptions(
             pauseWriterThreshold: bufferBytes, resumeWriterThreshold: bufferBytes / 2, useSynchronizationContext: false));
@@ -39,8 +39,9 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
         Features.Set(socket);
         Features.Set(context.Features.Get<IConnectionLifetimeNotificationFeature>());
         IDictionary<object, object?>? kept = context.Features.Get<IConnectionItemsFeature>()?.Items;
-        mark = kept?.TryGetValue(typeof(WorkerMark), out object? known) is true ? (WorkerMark)known! : new WorkerMark();
-        kept?[typeof(WorkerMark)] = mark;
+        var last = (KeptMark?)(kept?.TryGetValue(typeof(KeptMark), out object? known) is true ? known : null);
+        mark = last?.User == grant.Name && last.Token == grant.Token ? last.Mark : new WorkerMark();
+        kept?[typeof(KeptMark)] = new KeptMark(grant.Name, grant.Token, mark);
         (Transport, ConnectionClosed) = (this, closed.Token);
         leaving = context.RequestAborted.Register(Abort);
     }
@@ -101,4 +102,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
         await Replies.CompleteAsync().ConfigureAwait(false);
         await base.DisposeAsync().ConfigureAwait(false);
     }
+
+    /// <summary>The mark of an HTTP connection, with its login. A proxy may send the requests of several clients through it.</summary>
+    private sealed record KeptMark(string User, string Token, WorkerMark Mark);
 }

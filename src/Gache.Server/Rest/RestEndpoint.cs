@@ -43,7 +43,7 @@ internal sealed class RestEndpoint(RedisListener listener)
         }
 
         long began = RequestTime.Now;
-        var connection = new RestConnection(context, server.FlushAt);
+        var connection = new RestConnection(context, grant, server.FlushAt);
         try
         {
             var commands = new RestCommands(connection.Commands, route, server.Rows, server.Settings.MaxRequestBytes)

@@ -1,5 +1,7 @@
 using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
 using Gache.Replication;
+using Gache.Server.Tests.Access;
 using Gache.Store.Admission;
 using Gache.Store.Eviction;
 using Xunit;
@@ -28,5 +30,30 @@ public sealed class WorkerMarkTests
 
         Assert.Equal(":1", await worker.AskAsync("RPUSH", "queue:mail", job));
         Assert.StartsWith("-OOM", await worker.AskAsync("RPUSH", "queue:mail", job), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("worker", "result")]
+    [InlineData("producer", "OOM")]
+    public async Task The_mark_of_an_HTTP_connection_serves_only_the_login_that_took_the_job(string pusher, string answer)
+    {
+        var user = new AccessUser { Read = [[]], Write = [[]] };
+        await using TestNode node = await SecuredNode.StartAsync(("worker", user), ("producer", user));
+        using var pool = new SocketsHttpHandler { MaxConnectionsPerServer = 1, UseProxy = false };
+        using var proxy = new HttpClient(pool);
+        string push = $"""["RPUSH","queue:mail","{new string('j', 20_000)}"]""";
+        Assert.Contains("result", await PostAsync("producer", push), StringComparison.Ordinal);
+        node.Shard.WriteLimits = WriteLimits.None with { Backlog = new(CacheKeys.ParseOverflow("queue:", out _)!, 92 << 20, 100 << 20) };
+        Assert.Contains("jjj", await PostAsync("worker", """["RPOP","queue:mail"]"""), StringComparison.Ordinal);
+        Assert.Contains(answer, await PostAsync(pusher, push), StringComparison.Ordinal);
+
+        async Task<string> PostAsync(string login, string command)
+        {
+            CancellationToken ended = TestContext.Current.CancellationToken;
+            proxy.DefaultRequestHeaders.Authorization = new("Bearer", SecuredNode.TokenOf(login));
+            using var body = new StringContent(command);
+            using HttpResponseMessage reply = await proxy.PostAsync(new Uri($"http://{node.EndPoint}/redis"), body, ended);
+            return await reply.Content.ReadAsStringAsync(ended);
+        }
     }
 }
