@@ -99,7 +99,7 @@ public sealed partial class KeyValueStore
         }
     }
 
-    /// <summary>Passes at least one key. Returns the last one if the work is used up, or null if no flushed key is left.</summary>
+    /// <summary>Goes on with the sweep of a slot. Returns the next <see cref="FlushMark.After"/>, or null if no key is left.</summary>
     [SkipLocalsInit]
     private byte[]? SweepFirstDatabase(int slot, FlushMark mark, ref int work)
     {
@@ -110,7 +110,7 @@ public sealed partial class KeyValueStore
         while (mark.Flushed[0].Keys > 0)
         {
             SeekNext(ref cursor, slot, prefix, after);
-            if (!cursor.IsAtPrefix(prefix)) break; // a torn import may have mixed the mark with older records
+            if (!cursor.IsAtPrefix(prefix)) return []; // a torn import has brought the mark without the removals before it
             BlockRecord record = cursor.Record;
             bool isFlushed = table.Flushed.Contains(slot, record) || Planted.Is(PlantedFault.SweepDeletesNewKeys);
             work -= (record.IsHead ? WorkOfFlushedHead : 1) + ((record.Key.Length + record.ValueLength) / FlushedBytesOfWork);
@@ -150,13 +150,24 @@ public sealed partial class KeyValueStore
         if (table.Flushed.MarkOf(slot) is not null)
         {
             if (!ownership.IsServed(slot)) table.Flushed.Set(slot, null);
-            return;
         }
+        else if (ownership.IsServed(slot) && ReadMark(slot) is { } mark)
+        {
+            table.Flushed.Set(slot, mark);
+        }
+    }
 
-        if (!ownership.IsServed(slot) || table.Reserved.KeysOf(ReservedCounts.Internal, slot) == 0) return;
+    /// <summary>Returns the number of flushed keys in a slot. For a slot that is not served, this passes all its keys.</summary>
+    private long FlushedKeyCountOf(int slot) =>
+        (ownership.IsServed(slot) ? table.Flushed.MarkOf(slot) : ReadMark(slot))?.Flushed.Sum(static one => one.Keys) ?? 0;
+
+    /// <summary>Reads the mark of a slot from its record, and counts the flushed keys. Returns null if it has none.</summary>
+    private FlushMark? ReadMark(int slot)
+    {
+        if (table.Reserved.KeysOf(ReservedCounts.Internal, slot) == 0) return null;
         var cursor = default(BlockCursor);
         cursor.SeekFrom(table.Blocks, slot, ReservedKeys.Flush);
-        if (!cursor.IsAtPrefix(ReservedKeys.Flush)) return;
+        if (!cursor.IsAtPrefix(ReservedKeys.Flush)) return null;
         var mark = FlushMark.Parse(cursor.Record.Value);
         foreach (ref FlushedDatabase one in mark.Flushed.AsSpan())
         {
@@ -165,6 +176,6 @@ public sealed partial class KeyValueStore
                 if (cursor.Record.Revision <= one.Revision) one.Keys++;
         }
 
-        table.Flushed.Set(slot, mark);
+        return mark;
     }
 }

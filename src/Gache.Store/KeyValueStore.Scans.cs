@@ -84,7 +84,7 @@ public sealed partial class KeyValueStore
         }
     }
 
-    /// <summary>Fills a slice with the next keys of all databases. Expired keys count until they are deleted.</summary>
+    /// <summary>Fills a slice with the next keys of all databases. It has expired keys until their deletion, but no flushed ones.</summary>
     /// <param name="slice">The last slice of the walk, or a new one.</param>
     /// <param name="without">See <see cref="ScanQuery.Without"/>.</param>
     /// <returns>True if the walk is complete.</returns>
@@ -102,7 +102,8 @@ public sealed partial class KeyValueStore
                 BlockRecord record = cursor.Record;
                 CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
                 int checkedItems = 0;
-                slice.Add(record.Key, KeyMemory.Of(table, slot, record), head?.Size ?? new StoredBytes(record).Size(out checkedItems));
+                if (table.Flushed.Contains(slot, record)) checkedItems = CountedItemsOfWork; // passing it takes time, too
+                else slice.Add(record.Key, KeyMemory.Of(table, slot, record), head?.Size ?? new StoredBytes(record).Size(out checkedItems));
                 packedItems += checkedItems;
                 if (!slice.IsFull && packedItems < SizeSlice.MaxKeys * CountedItemsOfWork) continue;
                 slice.Next = new ScanPosition(slot, record.Key.ToArray());
@@ -141,12 +142,14 @@ public sealed partial class KeyValueStore
         ? table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.All, slot)
         : table.Reserved.KeysOf(database, slot) - table.Flushed.KeysOf(database, slot);
 
-    /// <summary>The number of keys in all databases. People see this one: <see cref="KeyCount"/> includes gache's own keys.</summary>
-    public long UserKeyCount => KeyCount - table.Reserved.KeysOf(ReservedCounts.Internal);
+    /// <summary>The number of keys in all databases. People see this one.</summary>
+    /// <remarks><see cref="KeyCount"/> also includes gache's own keys, and flushed ones.</remarks>
+    public long UserKeyCount => KeyCount - table.Reserved.KeysOf(ReservedCounts.Internal) - table.Flushed.Keys;
 
     /// <summary>Returns the <see cref="UserKeyCount"/> of a slot.</summary>
     /// <param name="slot">0 to 16,383.</param>
-    public long UserKeyCountOf(int slot) => table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.Internal, slot);
+    public long UserKeyCountOf(int slot) =>
+        table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.Internal, slot) - FlushedKeyCountOf(slot);
 
     /// <summary>Returns the sizes of the databases that have keys, in the order of their numbers.</summary>
     /// <param name="application">The application whose databases are wanted; 0 for those of ordinary users.</param>

@@ -14,6 +14,9 @@ internal sealed class FlushedKeys
     /// <summary>True if a served slot has a mark.</summary>
     public bool Exist => count > 0;
 
+    /// <summary>The number of flushed keys in all databases.</summary>
+    public long Keys { get; private set; }
+
     /// <summary>The lowest slot with a mark. There must be one.</summary>
     public int FirstSlot
     {
@@ -44,6 +47,7 @@ internal sealed class FlushedKeys
         ref FlushedDatabase flushed = ref marks[tree]!.Flushed[index];
         flushed.Keys += change;
         keysByDatabase[flushed.Database] += change;
+        Keys += change;
     }
 
     /// <summary>Replaces the mark of a slot; null for none.</summary>
@@ -60,7 +64,7 @@ internal sealed class FlushedKeys
     public void Clear()
     {
         keysByDatabase.Clear();
-        (marks, count, lowest) = ([], 0, 0);
+        (marks, count, lowest, Keys) = ([], 0, 0, 0);
     }
 
     private int IndexOf(int slot, BlockRecord record)
@@ -75,6 +79,9 @@ internal sealed class FlushedKeys
         if (mark is null) return;
         count += change;
         foreach (FlushedDatabase one in mark.Flushed)
+        {
             keysByDatabase[one.Database] = keysByDatabase.GetValueOrDefault(one.Database) + (change * one.Keys);
+            Keys += change * one.Keys;
+        }
     }
 }

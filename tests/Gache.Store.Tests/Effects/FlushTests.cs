@@ -42,7 +42,7 @@ public sealed class FlushTests : IDisposable, IChangeObserver
         for (int i = 0; i < keys; i++) own.Set(Key(database, $"{i}"), "v"u8);
         Assert.Equal((end, keys), Flush(own, database, database));
         Assert.Equal((0, end == FlushEnd.Marked), (Size(own, database), own.IsBehind));
-        Assert.Equal(end == FlushEnd.Marked ? keys : 0, own.UserKeyCount);
+        Assert.Equal(end == FlushEnd.Marked ? keys : 0, own.Table.Reserved.KeysOf(1));
     }
 
     [Theory]
@@ -57,13 +57,48 @@ public sealed class FlushTests : IDisposable, IChangeObserver
         while (store.HasFlushedKeys)
         {
             Assert.Equal((50, 50), (Size(store, 1), Scan(store, 1).Length));
-            long before = store.UserKeyCount;
+            long before = store.Table.Reserved.KeysOf(1);
             PassTime(store);
-            Assert.InRange(before - store.UserKeyCount, 0, AtOnce);
+            Assert.InRange(before - store.Table.Reserved.KeysOf(1), 0, AtOnce);
         }
 
         Assert.Equal((51, false), (store.KeyCount, store.IsBehind));
         Assert.Equal("new"u8.ToArray(), store.Get(Key(1, $"{tag}98")));
+    }
+
+    [Fact]
+    public void Counts_for_operators_leave_out_flushed_keys_also_in_a_slot_that_was_handed_over()
+    {
+        using var move = new MoveDriver();
+        Apply(move.Source, FeatureLevels.Encode(FeatureLevels.Tenth));
+        for (int i = 0; i < 100; i++) move.Source.Set(Moved(i), "old"u8);
+        Flush(move.Source, 1, 1);
+        PassTime(move.Source);
+        move.Source.Set(Moved(99), "new"u8);
+        Assert.Equal((1, 1), (move.Source.UserKeyCount, move.Source.UserKeyCountOf(MoveDriver.Number)));
+
+        ulong epoch = move.Source.SlotAt(MoveDriver.Number).Epoch;
+        Assert.True(move.Leave() && move.Hand(epoch));
+        Assert.Equal(1, move.Source.UserKeyCountOf(MoveDriver.Number));
+        Assert.InRange(move.Source.KeyCountOf(MoveDriver.Number), 90, 101); // a backup counts each record
+    }
+
+    [Fact]
+    public void A_walk_for_sizes_names_no_flushed_key_and_passes_them_in_slices()
+    {
+        for (int i = 0; i < 3 * SizeSlice.MaxKeys; i++) store.Set(Key(1, $"{{a}}{i}"), "old"u8);
+        Flush(store, 1, 1);
+        store.Set(Key(1, "{a}5"), "new"u8);
+        (List<string> names, int slices) = ([], 0);
+        for (var slice = new SizeSlice(); !slice.Next.IsEnd; slices++)
+        {
+            store.ReadSizes(slice);
+            for (int i = 0; i < slice.Count; i++)
+                if (Databases.Of(slice[i].Key.Span) == 1) names.Add(Encoding.UTF8.GetString(Databases.NameOf(slice[i].Key.Span)));
+        }
+
+        Assert.Equal(["{a}5"], names);
+        Assert.InRange(slices, 3, 4);
     }
 
     [Fact]
@@ -147,9 +182,32 @@ public sealed class FlushTests : IDisposable, IChangeObserver
         move.Target.Set(Moved(98), "new"u8);
         while (move.Target.HasFlushedKeys) PassTime(move.Target);
         Assert.Equal(2, move.Target.KeyCount);
-
-        static byte[] Moved(int number) => Databases.KeyOf(1, MoveDriver.Key(number)).ToArray();
     }
+
+    /// <summary>The target has the mark of a later slice, but not the removals of that slice.</summary>
+    [Fact]
+    public void A_torn_import_shows_no_flushed_key_that_the_mark_has_passed()
+    {
+        using var move = new MoveDriver();
+        foreach (KeyValueStore one in (KeyValueStore[])[move.Source, move.Target]) Apply(one, FeatureLevels.Encode(FeatureLevels.Tenth));
+        for (int i = 0; i < 100; i++) move.Source.Set(Moved(i), "old"u8);
+        ulong epoch = move.Source.SlotAt(MoveDriver.Number).Epoch + 1;
+        Assert.True(move.Leave() && move.BeginImport(epoch));
+        using SlotExport export = move.Source.BeginExport(MoveDriver.Number);
+        ulong chunk = move.Stream(export, epoch, 1, 0);
+        Flush(move.Source, 1, 1);
+        for (int i = 0; i < 3; i++) PassTime(move.Source);
+        Assert.True(move.Import(epoch, 1, chunk, export.Next(maxBytes: 1)));
+        SlotCommand end = move.Target.EndOfImport(MoveDriver.Number, move.Target.SlotAt(MoveDriver.Number));
+        Assert.True(MoveDriver.Apply(move.Target, end.Encode()));
+
+        Assert.Equal((true, 100), (move.Target.HasFlushedKeys, move.Target.Table.Reserved.KeysOf(1)));
+        move.Target.Set(Moved(0), "new"u8);
+        while (move.Target.HasFlushedKeys) PassTime(move.Target);
+        Assert.Equal(1, move.Target.KeyCount);
+    }
+
+    private static byte[] Moved(int number) => Databases.KeyOf(1, MoveDriver.Key(number)).ToArray();
 
     private static byte[] Key(int database, string name) => Databases.KeyOf(database, Encoding.UTF8.GetBytes(name)).ToArray();
 
