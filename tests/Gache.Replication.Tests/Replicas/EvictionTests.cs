@@ -62,6 +62,35 @@ public sealed class EvictionTests
     }
 
     [Fact]
+    public void During_a_sweep_no_key_is_evicted_in_place_of_flushed_ones_and_no_burst_is_refused()
+    {
+        using Room room = Start("db1,db2");
+        for (int i = 0; room.Leader.Replica.Counters.EvictedKeys == 0; i++) room.Write($"\0gache/1/old{i}", ValueBytes);
+        for (int i = 0; i < 20; i++) room.Write($"\0gache/2/{i}");
+        long evicted = room.Leader.Replica.Counters.EvictedKeys;
+        room.Delay = static (_, _) => TimeSpan.FromMilliseconds(1); // so that a sweep takes many ticks
+
+        // These writes pass the point at which eviction begins.
+        var request = new Flush();
+        Task<Refusal?> flush = request.RunAtAsync(room.Leader);
+        Assert.All(room.Answered([.. Enumerable.Range(0, 40).Select(i => WriteAsync(room, $"\0gache/1/{i}"))]), IsDone);
+        Assert.Null(room.Answered(flush));
+        room.Until("the sweep ends", () => !room.Leader.Store.HasFlushedKeys);
+        Assert.Equal((FlushEnd.Marked, 60, evicted), (request.End, room.Leader.Store.KeyCount, room.Leader.Replica.Counters.EvictedKeys));
+
+        // These fill the memory before the sweep has freed it.
+        for (int i = 0; i < 140; i++) room.Write($"\0gache/1/old{i}", ValueBytes);
+        flush = new Flush().RunAtAsync(room.Leader);
+        Assert.All(WriteInBursts(room, "\0gache/1/new"), IsDone);
+        Assert.Null(room.Answered(flush));
+        room.Until("the sweep ends", () => !room.Leader.Store.HasFlushedKeys);
+        room.Until("all have applied the log", () => room.Seats.TrueForAll(seat => seat.Store.AppliedIndex == room.Leader.Core.LastIndex));
+        Assert.Single(room.Seats.Select(static seat => seat.Store.Checksum).Distinct());
+
+        static void IsDone(WriteAnswer answer) => Assert.Null(answer.Refusal);
+    }
+
+    [Fact]
     public void Nothing_is_evicted_while_an_import_is_unfinished()
     {
         using Room room = Start("c");
@@ -246,6 +275,7 @@ public sealed class EvictionTests
             MaxStoreBytes = (empty.Bytes + (800 << 10)) / 4 * 5,
             MaxBatchBytes = 64 << 10,
             SnapshotAfterBytes = 1 << 20,
+            FlushedAtOnce = 2,
             Evict = CacheKeys.Parse(option.Split(','), out _),
         });
     }
@@ -268,6 +298,25 @@ public sealed class EvictionTests
             CommandEnd end = keys.EndCommand(out _);
             if (end == CommandEnd.NoSpace) Refusal = noSpace;
             return end != CommandEnd.EntryFull;
+        }
+    }
+
+    /// <summary>Empties database 1.</summary>
+    private sealed class Flush : StoreRequest
+    {
+        public Flush() => IsLong = true;
+
+        public FlushEnd End { get; private set; }
+
+        public override int Count => 1;
+
+        public override int Bytes => 1;
+
+        public override bool Run(AppliedKeys keys, Refusal? noSpace)
+        {
+            keys.BeginCommand(0, null);
+            End = ((Rehearsal)keys).Flush(new DatabaseFlush(1, 1, SlotSet.All), out _, out _);
+            return keys.EndCommand(out _) != CommandEnd.EntryFull;
         }
     }
 
