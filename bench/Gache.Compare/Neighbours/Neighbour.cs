@@ -22,7 +22,9 @@ internal sealed record Neighbour(string Name, int Connections, int Depth, Func<i
         new("deep-hsets", 50, 1_000, static (c, i) => ["HSET", $"wh:{c}:{i}", "f", LoadProgram.Value]),
         new("deep-reads", 50, 1_000, static (c, i) => ["EXISTS", $"w:{c}:{i}"]) { SetUp = DeepWrites.Pipelines.SelectMany(static p => p) },
         new("deep-scripts", 50, 16, static (c, _) => ["EVAL", MillisecondScript, "1", $"n:{c}"]),
-        new("flush", 1, 2, static (_, i) => i == 0 ? ["SELECT", "1"] : ["FLUSHDB", "ASYNC"]) { SetUp = FillCache(), RunsOnce = true },
+
+        // Without ASYNC, the reply waits until all keys are deleted. So the round covers the whole sweep.
+        new("flush", 1, 2, static (_, i) => i == 0 ? ["SELECT", "1"] : ["FLUSHDB"]) { SetUp = FillCache(), RunsOnce = true },
     ];
 
     /// <summary>The commands that store its data. Their replies must be short.</summary>

@@ -58,14 +58,16 @@ internal static class FlushCommands
 
     private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply, int first, int last)
     {
-        bool isValid = args.Count == 1 || (args.Count == 2 && (args.Is(1, "ASYNC"u8) || args.Is(1, "SYNC"u8)));
-        CommandOutcome outcome = isValid ? await FlushAsync(session, first, last).ConfigureAwait(false) : OfError(CommandErrors.Syntax);
+        bool waits = args.Count == 1 || (args.Count == 2 && args.Is(1, "SYNC"u8));
+        CommandOutcome outcome = waits || (args.Count == 2 && args.Is(1, "ASYNC"u8))
+            ? await FlushAsync(session, first, last, waitsForSweep: waits).ConfigureAwait(false)
+            : OfError(CommandErrors.Syntax);
         if (outcome.Error is null) reply.Ok();
         else reply.Error(outcome.Error, outcome.Kind == CommandOutcomeKind.Unknown);
     }
 
     /// <summary>Empties the databases from the first to the last one.</summary>
-    private static async Task<CommandOutcome> FlushAsync(RedisSession session, int first, int last)
+    private static async Task<CommandOutcome> FlushAsync(RedisSession session, int first, int last, bool waitsForSweep)
     {
         RedisHost host = session.Host;
         session.Login.Identify(out Grant grant);
@@ -97,7 +99,7 @@ internal static class FlushCommands
                 host.Node.Log, name, grant.IsOpen ? null : AccessLog.NameOf(grant),
                 session.Details.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
             session.Turns.End(turn); // other flushes need not wait for the sweep
-            if (outcome.Error is null) await run.WaitForSweepsAsync(flush).ConfigureAwait(false);
+            if (outcome.Error is null && waitsForSweep) await run.WaitForSweepsAsync(flush).ConfigureAwait(false);
             bool dropsIndexes = outcome.Error is null && first == 0 && slots.Seen!.Contains(StoredCatalog.HomeSlot) && host.HasJson;
             return dropsIndexes ? await DropIndexesAsync(session, permit).ConfigureAwait(false) : outcome;
         }

@@ -112,10 +112,26 @@ public sealed class DatabaseTests
             Assert.Equal("OK", await client.AskLineAsync($"MSET {string.Join(' ', keys.Select(i => $"{{{keys[0]}}}{i} v"))}"));
 
         Assert.Equal(["OK", "OK"], await watcher.AskLinesAsync("SELECT 1", "WATCH {0}0"));
-        Assert.Equal(["OK", ":0"], await client.AskLinesAsync("FLUSHDB ASYNC", "DBSIZE"));
+        Assert.Equal(["OK", ":0"], await client.AskLinesAsync("FLUSHDB", "DBSIZE"));
         Assert.Equal("nil", (await watcher.AskLinesAsync("MULTI", "SET {0}0 1", "EXEC"))[^1]);
         foreach (IShard shard in node.Shards)
-            Assert.Equal("0", (await shard.InspectOwnAsync(TestNode.Free, static (store, _) => $"{store.UserKeyCount}")).Seen);
+            Assert.False((await shard.InspectOwnAsync(TestNode.Free, static (store, _) => store.HasFlushedKeys)).Seen);
+    }
+
+    /// <summary>A shard in memory gets no time entries, so its sweep never ends.</summary>
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_large_flush_with_ASYNC_does_not_wait_for_its_sweep(Way way)
+    {
+        await using RedisNode node = await StartInMemoryAsync(way, WithFlush);
+        foreach (MemoryShard shard in (MemoryShard[])[node.First, node.Second]) shard.Apply(FeatureLevels.Encode(FeatureLevels.Tenth));
+        await FillAsync(node, way, Enumerable.Range(0, 10_000).Select(static i => $"\0gache/1/{i}"));
+        using RespClient client = await node.ConnectAsync();
+        int reads = node.First.Reads;
+        Assert.Equal(["OK", "OK"], await client.AskLinesAsync("SELECT 1", "FLUSHDB async"));
+        Assert.Equal(reads, node.First.Reads);
+        Assert.Equal(":0", await client.AskLineAsync("DBSIZE"));
+        Assert.True((await node.Shards[0].InspectOwnAsync(TestNode.Free, static (store, _) => store.HasFlushedKeys)).Seen);
     }
 
     [Theory]

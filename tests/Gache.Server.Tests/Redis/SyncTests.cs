@@ -4,6 +4,8 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Rdb;
 using Gache.Server.Tests.Access;
+using Gache.Server.Tests.Transfer;
+using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -39,6 +41,25 @@ public sealed class SyncTests
         Assert.StartsWith("REDIS0012", file, StringComparison.Ordinal);
         IEnumerable<RdbItem> items = Read(file).OfType<RdbKey>().SelectMany(static key => key.Value.Items);
         Assert.Equal(3000000000000, Assert.Single(items.OfType<RdbField>()).ExpiresAt);
+    }
+
+    /// <summary>A shard in memory sweeps only with the entries of writes.</summary>
+    [Fact]
+    public async Task A_dump_and_an_export_during_a_sweep_have_no_flushed_key()
+    {
+        await using RedisNode node = await RedisNode.StartAsync(Way.Leader);
+        node.First.LooksAtKeys = true;
+        node.First.Apply(FeatureLevels.Encode(FeatureLevels.Tenth));
+        node.First.Fill(["kept", .. Enumerable.Range(0, 40_000).Select(static i => $"\0gache/1/{{a}}{i}")]);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal(["OK", "OK", "OK"], await client.AskLinesAsync("SELECT 1", "FLUSHDB ASYNC", "SET {a}9999 new"));
+
+        using var export = new MemoryStream();
+        Assert.Equal(0, (await TransferRig.RunAsync([], export, "export", "--format", "rdb", "--at", $"{node.Node.EndPoint}")).ExitCode);
+        foreach (string file in (string[])[await FetchAsync(node.Node), Encoding.Latin1.GetString(export.ToArray())])
+            Assert.Equal(["kept", "{a}9999"], Read(file).OfType<RdbKey>().Select(static key => Encoding.ASCII.GetString(key.Name)));
+
+        Assert.True((await node.Shards[0].InspectOwnAsync(TestNode.Free, static (store, _) => store.HasFlushedKeys)).Seen);
     }
 
     [Fact]

@@ -48,7 +48,8 @@ internal sealed class SweptFlushes(RedisWorld redis, SeededRandom random) : IRed
 
     private async Task FlushAsync(RedisSocket connection, Database used)
     {
-        RedisReply reply = await ChangeAsync(connection, "FLUSHDB", used.Flushes, value: "").ConfigureAwait(false);
+        string command = random.Pick(["FLUSHDB", "FLUSHDB ASYNC"]);
+        RedisReply reply = await ChangeAsync(connection, command, used.Flushes, value: "").ConfigureAwait(false);
         if (reply.IsExecuted) redis.Count(RedisCounts.Flushes);
 
         // Such a flush may come at any later time, and so would excuse each lost key.
