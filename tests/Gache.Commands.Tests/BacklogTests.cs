@@ -1,4 +1,3 @@
-using Gache.Store;
 using Gache.Store.Admission;
 using Gache.Store.Backlogs;
 using Gache.Store.Commands;

@@ -1,7 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
-using Gache.Store.Items;
 
 namespace Gache.Store.Effects;
 
