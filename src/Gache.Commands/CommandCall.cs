@@ -92,6 +92,11 @@ public sealed class CommandCall
     /// <summary>True if no command changes keys.</summary>
     public bool IsReadOnly { get; }
 
+    /// <summary>True if each command only reads keys, or is a script. Only its run shows whether a script writes.</summary>
+    /// <remarks>The other commands of the scripts' group are those that only nodes send, such as a part of a search.</remarks>
+    public bool MayOnlyRead => Array.TrueForAll(commands, static one =>
+        one.Row.Group == CommandGroup.Scripts ? one.Row.Script != ScriptArgument.None : one.Row.OnlyReadsKeys(one.Args));
+
     /// <summary>True if a command publishes a message. Scripts do not count.</summary>
     public bool Publishes { get; }
 

@@ -92,6 +92,10 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
     public RespError ErrorOfCount(in RespArgs args) =>
         Name == "MEMORY" && args.Count > 1 && !args.Is(1, "USAGE"u8) ? Types.ObjectCommands.UnknownOfMemory(args) : WrongCount;
 
+    /// <summary>Returns true if the command needs only a store's keys, and changes none. Channels and indexes are no keys.</summary>
+    public bool OnlyReadsKeys(in RespArgs args) =>
+        Group is not (CommandGroup.Channels or CommandGroup.Search) && (!IsWrite || (AccessWith(args) & KeyAccess.Write) == 0);
+
     /// <summary>Returns what the command does with its keys, given its arguments.</summary>
     public KeyAccess AccessWith(in RespArgs args) => AccessOf?.Invoke(args) ?? Access;
 

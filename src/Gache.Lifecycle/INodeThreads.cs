@@ -13,6 +13,9 @@ internal interface INodeThreads
     /// <summary>Runs an action soon, outside the caller's work.</summary>
     void Run(Action work);
 
+    /// <summary>Runs an action that may compute for seconds. It must not take a thread from the actions of <see cref="Run"/>.</summary>
+    void RunLong(Action work);
+
     /// <summary>Starts a thread that counts <see cref="Cluster.ClusterTimes.Tick"/> until it is disposed.</summary>
     /// <param name="name">The thread's name.</param>
     /// <param name="tick">Gets the number of ticks that have passed.</param>

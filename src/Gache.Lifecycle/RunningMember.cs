@@ -50,6 +50,7 @@ internal sealed class RunningMember : IDisposable
             Pacer = Threads.Pacer,
             Background = Threads.Background,
             HandOver = options.Threads.Run,
+            RunLong = options.Threads.RunLong,
             Transport = transport,
             Time = options.Time,
             Logger = logger,

@@ -19,6 +19,10 @@ internal sealed class SystemThreads : INodeThreads
     public void Run(Action work) => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
 
     /// <inheritdoc/>
+    public void RunLong(Action work) =>
+        _ = Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <inheritdoc/>
     public IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry)
     {
         var ticker = new Ticker(name, tick, quiet, ClusterTimes.Tick, TimeProvider.System);

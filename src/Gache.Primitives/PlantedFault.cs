@@ -292,6 +292,9 @@ public enum PlantedFault
     /// <summary>A member takes a closed request for not executed before it has applied the leader's last index (breaks P11).</summary>
     ClosedRequestEndsEarly,
 
+    /// <summary>A follower runs a long read before it has applied the read's index (breaks P6).</summary>
+    LongReadIgnoresIndex,
+
     /// <summary>After a snapshot, a cold value is read from the new file at its offset in the old one.</summary>
     StalePlaceAfterSnapshot,
 

@@ -153,8 +153,10 @@ public sealed class Replica : ITransportEvents
         long maxBytes = request.IsLong ? 0 : Math.Min(parts.Options.MaxEffectsBytes, parts.Options.MaxQueuedBytes / 2);
         ValueTask answer = operation.Begin(maxBytes);
         (bool isWrite, int count, ReadLevel level) = (operation.IsWrite, operation.Count, operation.Level);
+        bool isLongRead = request.IsLongRead;
         if (!Enqueue(operation)) return answer;
         if (isWrite) SignalWrites(count);
+        else if (isLongRead) guard.Signal();
         else SignalRead(level);
         return answer;
     }
@@ -336,7 +338,7 @@ public sealed class Replica : ITransportEvents
     public Task HandOverAsync(int withinTicks)
     {
         var handedOver = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Post(() => step.Transfer.HandOver(handedOver, withinTicks));
+        step.PostUrgent(() => step.Transfer.HandOver(handedOver, withinTicks));
         return handedOver.Task;
     }
 
@@ -345,7 +347,7 @@ public sealed class Replica : ITransportEvents
     public Task AwaitReleaseAsync()
     {
         var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Post(() => step.Members.Vote.AwaitRelease(released, state.NowTick + ReplicaOptions.InTicks(LongestVoteHandOver)));
+        step.PostUrgent(() => step.Members.Vote.AwaitRelease(released, state.NowTick + ReplicaOptions.InTicks(LongestVoteHandOver)));
         return released.Task;
     }
 
@@ -355,7 +357,7 @@ public sealed class Replica : ITransportEvents
     public Task StopAsync(int withinTicks)
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Post(() => step.BeginStop(stopped, withinTicks));
+        step.PostUrgent(() => step.BeginStop(stopped, withinTicks));
         return stopped.Task;
     }
 
@@ -364,7 +366,7 @@ public sealed class Replica : ITransportEvents
     public bool Close(TimeSpan wait)
     {
         state.NoteEnd();
-        guard.Signal();
+        step.PostUrgent(static () => { });
         return step.Closed.Wait(wait);
     }
 
@@ -407,7 +409,7 @@ public sealed class Replica : ITransportEvents
     internal void ProposeNow() => guard.Signal();
 
     /// <summary>Ends the node because a write or sync failed: nothing more is acknowledged (P3). Any thread may call it.</summary>
-    public void LogFailed(Exception failure) => Post(() => step.Fail(failure));
+    public void LogFailed(Exception failure) => step.PostUrgent(() => step.Fail(failure));
 
     /// <inheritdoc/>
     public void MessageArrived(PeerMessage message, NodeId from, ulong order)
@@ -433,7 +435,11 @@ public sealed class Replica : ITransportEvents
     public void PeerConnected(NodeId peer) => Post(() => step.PeerConnected(peer));
 
     /// <inheritdoc/>
-    public void PeerDisconnected(NodeId peer) => Post(() => step.PeerDisconnected(peer));
+    public void PeerDisconnected(NodeId peer)
+    {
+        if (peer == Status.Leader) step.PostUrgent(() => step.PeerDisconnected(peer)); // an election may follow at once
+        else Post(() => step.PeerDisconnected(peer));
+    }
 
     /// <inheritdoc/>
     public string? Judge(PeerIdentity dialler, NodeId expectedReceiver)

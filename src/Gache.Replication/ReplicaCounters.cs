@@ -24,6 +24,9 @@ public sealed class ReplicaCounters
     /// <summary>The number of reads that a lease has confirmed, without a round.</summary>
     public long LeasedReads { get; internal set; }
 
+    /// <summary>The number of long reads that this member has run as a follower.</summary>
+    public long LongReads { get; internal set; }
+
     /// <summary>Times that a commit of this leader has waited 5 ms or more for a follower that holds a lease.</summary>
     public long LeaseStalls { get; internal set; }
 

@@ -66,6 +66,9 @@ public sealed record ReplicaParts
     /// <summary>Runs an action on another thread. One use: after many rounds of the step, another thread takes over, because the owner has a request of its own.</summary>
     public Action<Action> HandOver { get; init; } = static run => ThreadPool.UnsafeQueueUserWorkItem(static r => r(), run, preferLocal: false);
 
+    /// <summary>Runs an action that may take seconds, on a thread of its own. Null lets <see cref="HandOver"/> do that.</summary>
+    public Action<Action>? RunLong { get; init; }
+
     /// <summary>Records durably that this member lost data and must stay silent (P7). The argument is the term in which the member was told so.</summary>
     public Action<ulong> RememberMute { get; init; } = static _ => { };
 

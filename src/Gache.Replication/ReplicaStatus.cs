@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Gache.Primitives;
 using Gache.Replication.Health;
+using Gache.Store.Commands;
 
 namespace Gache.Replication;
 
@@ -207,6 +208,15 @@ public sealed record ReplicaStatus
 
     /// <summary>True if this follower or learner would answer a read at <see cref="Reads.ReadLevel.LinearizableAtAnyMember"/>.</summary>
     public bool AnswersReadsAsFollower { get; init; }
+
+    /// <summary>True while this follower runs long reads, and shortly after. It then leaves all other reads to its leader.</summary>
+    public bool IsLent { get; init; }
+
+    /// <summary>The API addresses of the members that may run this leader's long reads, the best first. Empty at other members.</summary>
+    public IReadOnlyList<string> Readers { get; init; } = [];
+
+    /// <summary>True if a long read would find a follower, as far as this member knows.</summary>
+    public bool HasReader => Role == ReplicaRole.Leader ? Readers.Count > 0 : IsLeaderHeard && FeatureLevel >= FeatureLevels.Tenth;
 
     /// <summary>True while this replica runs, receives or applies a large command, and its shard has a leader.</summary>
     public bool IsStopped { get; init; }

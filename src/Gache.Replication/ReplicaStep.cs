@@ -59,6 +59,7 @@ internal sealed class ReplicaStep
     private readonly ReadQueue reads;
     private readonly LeaderLease lease;
     private readonly FollowerReads followerReads;
+    private readonly LongReads longReads;
     private readonly ConditionWaits waits;
     private readonly Applier applier;
     private readonly IndexUpkeep indexes;
@@ -129,6 +130,7 @@ internal sealed class ReplicaStep
         lease = new LeaderLease(state, parts.Time);
         core.HoldsFirstCommit = true;
         reads = new ReadQueue(state, limits, answers, waits, followerReads, freshness, lease, parts.Time);
+        longReads = new LongReads(state, followerReads, answers, loan, parts.RunLong ?? parts.HandOver);
         expiry = new TimeEntries(state, reads.Overdue);
         levels = new LevelSwitch(state, members);
         settings = new SettingsEntries(state, levels);
@@ -163,7 +165,7 @@ internal sealed class ReplicaStep
         turns = new ProposalTurns(state, rehearser, writes, proposer, expiry, parts.Pacer);
         stoppedRequests = new StoppedRequests(state, inputs.Operations, writes, rehearser, reads, answers);
         receipts = new Receipts(
-            parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, store, state.AppliedIndex, parts.Options.MaxReceiptBytes, inputs.Post,
+            parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, store, state.AppliedIndex, parts.Options.MaxReceiptBytes, PostUrgent,
             answers.AfterStep);
         applier = new Applier(
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, past, parts.RememberAdopted);
@@ -171,7 +173,7 @@ internal sealed class ReplicaStep
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(
             state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, past, indexes,
-            cold, writes);
+            cold, writes, longReads);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
@@ -255,11 +257,20 @@ internal sealed class ReplicaStep
 
     private MemberCondition OwnCondition =>
         state.IsLeaving || state.IsStopping ? MemberCondition.Stopping
-        : slow.WasSlow || state.NoWrites is not null || overdueLoan.Alarm is not null ? MemberCondition.DeclinesLead
+        : slow.WasSlow || state.NoWrites is not null || overdueLoan.Alarm is not null || longReads.IsLent ? MemberCondition.DeclinesLead
         : MemberCondition.Serves;
 
     private bool HasRequests =>
-        writes.Count > 0 || writes.Proposed.Count > 0 || reads.Count > 0 || !rehearser.IsIdle || proposer.HasInherited;
+        writes.Count > 0 || writes.Proposed.Count > 0 || reads.Count > 0 || !rehearser.IsIdle || proposer.HasInherited
+        || !longReads.IsIdle;
+
+    /// <summary>Runs an action in the step, and ends a long read that would delay it. Any thread may call this.</summary>
+    public void PostUrgent(Action action)
+    {
+        inputs.Events.Enqueue(action); // first, so that a later read cannot get the store before the action has run
+        longReads.Recall();
+        guard.Signal();
+    }
 
     /// <inheritdoc cref="StatusSource.CountCopies"/>
     public EntryCopies? CountCopies(ulong index) => status.CountCopies(index);
@@ -374,6 +385,7 @@ internal sealed class ReplicaStep
                 transfer.Continue();
                 CheckFollowerReads();
                 TakeRequests();
+                ContinueLongReads();
                 rehearser.ReleaseTries(ItemWaits);
                 NextProposal proposal = Propose();
                 DrainCore();
@@ -390,7 +402,8 @@ internal sealed class ReplicaStep
                 Observe();
                 cold.Look();
                 isLent = !state.HasEnded
-                    && (applier.TryLend() || (proposal == NextProposal.LongRequest && rehearser.TryLend()) || indexes.TryLend());
+                    && (applier.TryLend() || (proposal == NextProposal.LongRequest && rehearser.TryLend()) || indexes.TryLend()
+                        || TryLendForRead());
                 NoteStop(isLent || applier.AwaitsGroup || rehearser.IsLongPending);
             }
         }
@@ -414,6 +427,8 @@ internal sealed class ReplicaStep
         TakeMessages(isLent: true);
         TakeDurableWrites();
         CheckFollowerReads();
+        longReads.Watch();
+        if (longReads is { HasLent: true, IsLent: true }) TakeRequests(); // they go to the leader, and do not touch the store
         overdueLoan.Tick(state.Since(before));
         if (state.HasEnded) return;
         NoteStop(isStopped: true);
@@ -434,7 +449,23 @@ internal sealed class ReplicaStep
         PassTicks();
         stoppedRequests.EndLoan();
         applier.EndLoan();
+        longReads.EndLoan(hasOtherWork: taker.IsBusy || indexes.HasWork || !inputs.Inspections.IsEmpty);
         if (rehearser.HasLent) rehearser.EndLoan(mayPropose: !transfer.HoldsProposals);
+    }
+
+    private void ContinueLongReads()
+    {
+        if (longReads.IsIdle) return;
+        longReads.Continue();
+        CheckFollowerReads(); // searches see the status a round trip before the loan, and go to the leader
+    }
+
+    /// <summary>Lends the store for a long read, once no client waits for this store.</summary>
+    private bool TryLendForRead()
+    {
+        if (longReads.IsIdle || !longReads.IsLent) return false;
+        if (waits.Count > 0) waits.RefuseWaiting(Refusals.NotLeading(state));
+        return reads.Count == 0 && !receipts.AreAwaited && inputs.Events.IsEmpty && longReads.TryLend();
     }
 
     /// <summary>Starts the store's clock if this node has just won. That is before it stamps, reads or tells any time.</summary>
@@ -475,7 +506,7 @@ internal sealed class ReplicaStep
         inputs.HoldsWrites = !state.HasEnded && state.IsLeader && (core.IsWriting || parts.Pacer.IsPacing);
         inputs.HoldsReads = !state.HasEnded && reads.AreHeld;
         Interlocked.MemoryBarrier();
-        if (isSooner) Hurry();
+        if (isSooner || longReads is { IsIdle: false, HasLent: false }) Hurry();
         return (!inputs.HoldsWrites || (heldReads && !inputs.HoldsReads) || reads.AreGathered(answers.Load)) && !inputs.Operations.IsEmpty;
     }
 
@@ -634,8 +665,10 @@ internal sealed class ReplicaStep
     /// <summary>Sends the reads of a follower to the leader, if they cannot be answered here soon.</summary>
     private void CheckFollowerReads()
     {
-        bool canServe = followerReads.CanServe;
-        if (canServe != Status.AnswersReadsAsFollower) Status = Status with { AnswersReadsAsFollower = canServe };
+        bool isLent = longReads.IsLent, canServe = followerReads.CanServe && !isLent;
+        if ((canServe, isLent) != (Status.AnswersReadsAsFollower, Status.IsLent))
+            Status = Status with { AnswersReadsAsFollower = canServe, IsLent = isLent };
+
         while (!followerReads.CanServe && followerReads.TakeAny() is { } read) // a loan may end meanwhile, and the read come back
             if (state.IsLeader || !TryDispatch(read)) Park(read);
     }
@@ -669,6 +702,8 @@ internal sealed class ReplicaStep
         if (state.IsStopping) answers.Refuse(operation, Refusals.ShuttingDown);
         else if (members.Own.NotServing is { } why) answers.Refuse(operation, why);
         else if (state.NoWrites is { } readOnly && operation.IsWrite) answers.Refuse(operation, readOnly);
+        else if (operation is RequestOperation { Request.IsLongRead: true } longRead) longReads.Add(longRead);
+        else if (longReads.IsLent) answers.Refuse(operation, Refusals.NotLeading(state));
         else if (operation is RoundOperation { Level: ReadLevel.Stale } stale) reads.ServeStale(stale);
         else if (state.IsLeader) StartAtLeader(operation);
         else if (operation is RoundOperation { IsForAnyMember: true } read && followerReads.CanServe) reads.StartAtFollower(read);
@@ -871,6 +906,7 @@ internal sealed class ReplicaStep
     {
         if (state.HasEnded) return;
         state.NoteEnd();
+        longReads.Recall();
         if (!loan.IsOut) RefuseEverything(); // otherwise the step after the loan does it, because apply may be calling the observers
         Status = status.Describe() with { MayServe = false, Alarms = [new Alarm(AlarmCode.Ended, how.Detail)] };
         parts.End(how);
@@ -885,6 +921,7 @@ internal sealed class ReplicaStep
         stoppedRequests.EndLoan();
         receipts.End();
         reads.RefuseAll(Refusals.ShuttingDown);
+        longReads.RefuseAll(Refusals.ShuttingDown);
         foreach ((Operation operation, _) in parked.TakeAll()) answers.Refuse(operation, Refusals.ShuttingDown);
         waits.RefuseAll(Refusals.ShuttingDown);
         ItemWaits.EndAll();

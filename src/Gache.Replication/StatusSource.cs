@@ -25,7 +25,7 @@ namespace Gache.Replication;
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
     StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
-    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes, ColdWatch cold, WriteQueue writes)
+    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes, ColdWatch cold, WriteQueue writes, LongReads longReads)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
     private const int LeaderlessTicks = 100; // a second
@@ -97,6 +97,7 @@ internal sealed class StatusSource(
 
         leaderLostTick = core.IsLeaderHeard ? null : leaderLostTick ?? state.NowTick;
         Configuration configuration = core.Configuration;
+        MemberStatus[] described = [.. configuration.Members.Select(Describe)];
         return new ReplicaStatus
         {
             Node = state.Identity.Node,
@@ -110,7 +111,9 @@ internal sealed class StatusSource(
             IsLeaderless = state.NowTick - leaderLostTick >= LeaderlessTicks,
             LeaderCondition = stall.Leader,
             IsStalled = stall.IsStalled,
-            Members = [.. configuration.Members.Select(Describe)],
+            Members = described,
+            Readers = state.IsLeader && figures.Level >= FeatureLevels.Tenth ? ChooseReaders(described) : [],
+            IsLent = longReads.IsLent,
             Size = figures.Level >= FeatureLevels.Fifth ? configuration.Size : 0,
             HasRemovals = !configuration.Removed.IsEmpty,
             IsLeaving = state.IsLeaving,
@@ -128,8 +131,8 @@ internal sealed class StatusSource(
             ShardCommitIndex = Math.Max(core.CommitIndex, reads.Freshness.ShardCommit),
             ShardCommitIndexSecondAgo = reads.Freshness.ShardCommitSecondAgo,
             HasCaughtUp = reads.HasCaughtUp(),
-            AnswersReadsAsFollower = followerReads.CanServe,
-            IsStopped = state.IsBusyWithLargeCommand && core.IsLeaderHeard,
+            AnswersReadsAsFollower = followerReads.CanServe && !longReads.IsLent,
+            IsStopped = state.IsBusyWithLargeCommand && core.IsLeaderHeard && !longReads.HasLent,
             CommitTime = writes.CommitTime,
             ReadRoundTime = reads.QuickestRound,
             IsLoading = state.IsLoading,
@@ -180,6 +183,14 @@ internal sealed class StatusSource(
         int synced = core.Followers.Count(one => one.Match >= index && one.SilentTicks < SpaceWatch.RecentTicks && !one.HasDenied);
         return new EntryCopies(index, synced, core.Followers.Count(one => !members.Watch.IsGone(one.Node)));
     }
+
+    /// <summary>The order is stable, so the same member takes all long reads. It is the one that is least likely to lead.</summary>
+    private string[] ChooseReaders(MemberStatus[] all) =>
+    [
+        .. all.Where(one => one.Node != state.Identity.Node && one is { IsReachable: true, IsGone: false })
+            .OrderBy(static one => one.IsVoter).ThenBy(static one => one.Priority).ThenByDescending(static one => one.Node)
+            .Select(static one => one.ApiAddress),
+    ];
 
     private ulong HighestEpoch()
     {

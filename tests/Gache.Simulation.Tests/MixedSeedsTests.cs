@@ -27,6 +27,7 @@ public class MixedSeedsTests
         (LargeCommands, 2, RedisCounts.Groups), (Features.SplitWrites, 2, RedisCounts.SplitWrites), (Eviction, 2, RedisCounts.Evictions),
         (Subscribers, 50, RedisCounts.Messages), (Notifications, 2, RedisCounts.Notifications), (Tracking, 2, RedisCounts.Invalidations),
         (Workers, 2, RedisCounts.Jobs), (Features.Tallies, 2, RedisCounts.Tallies), (Leases, 20, RedisCounts.FreshReads),
+        (LargeCommands, 1, RedisCounts.LongReads),
     ];
 
     [Fact]

@@ -89,6 +89,7 @@ public class PlantedFaultsTests
         RightsFromBeforePause => MixedWorld.Of(Features.Users | Features.Shards) with { Faults = [FaultKind.Pause], MovesSlots = false },
         >= UnansweredEntriesRepeated and <= EquallySlowHeirTaken => SickLeaderSeedsTests.Options,
         PartOfRequestForgotten => RedisSeedsTests.OfBatches(Features.None),
+        LongReadIgnoresIndex => MixedWorld.Of(Features.LargeCommands, seconds: 60),
         ClosedRequestProposed or ClosedRequestEndsEarly => RedisSeedsTests.OfBrokenConnections(Features.None),
         RequestRunInLaterTerm or WriteProposedInLaterTerm =>
             MixedWorld.Of(Features.Tallies, seconds: 120) with { Faults = [], Machines = 3 },

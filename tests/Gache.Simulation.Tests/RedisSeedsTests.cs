@@ -25,6 +25,15 @@ public class RedisSeedsTests
             RedisCounts.Scripts, RedisCounts.Flushes, RedisCounts.Jobs, RedisCounts.Wakings, RedisCounts.Unknown);
     }
 
+    /// <summary>Returns a world of long reads (P20), beside transactions, leases and subscribers. An odd seed moves slots.</summary>
+    internal static WorldOptions OfLongReads(ulong seed) => MixedWorld.Of(
+        Features.LargeCommands | Features.Leases | Features.FollowerLeases | Features.FollowerReads | Features.Subscribers
+        | (seed % 2 == 1 ? Features.Shards : Features.None),
+        seconds: 30);
+
+    [Fact]
+    public void Long_reads_at_followers_are_linearizable() => PlayedSeeds.Play(OfLongReads, 4).HaveEach(5, RedisCounts.LongReads);
+
     [Fact]
     public void No_seed_loses_or_doubles_a_job_of_a_busy_queue() =>
         PlayedSeeds.Play(MixedWorld.Of(Features.Workers, seconds: 15) with { HasBusyQueues = true }, 2).HaveEach(200, RedisCounts.Jobs);

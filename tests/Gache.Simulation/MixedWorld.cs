@@ -128,7 +128,7 @@ public enum Features
     /// <summary>Redis clients send all commands, in pipelines and transactions.</summary>
     Commands = 1 << 16,
 
-    /// <summary>Redis transactions fill groups of entries.</summary>
+    /// <summary>Redis transactions fill groups of entries, and long reads go to followers.</summary>
     LargeCommands = 1 << 17,
 
     /// <summary><c>MSET</c> sets keys of several shards.</summary>

@@ -72,6 +72,10 @@ public sealed class PromiseSeedsTests(ITestOutputHelper output)
     public void P19_Commands_that_wait_for_their_turns_keep_their_order() =>
         Play(MixedWorld.Of(Features.Tallies | Features.Workers, seconds: 15) with { HasTinyTurns = true });
 
+    [Fact]
+    public void P20_Long_reads_run_at_followers() =>
+        Assert.Contains(RedisCounts.LongReads, Play(MixedWorld.Of(Features.LargeCommands, seconds: 10)).Counts);
+
     private static WorldOptions OneShard(params FaultKind[] faults) =>
         new() { Machines = 3, Duration = TimeSpan.FromMinutes(4), Faults = faults };
 

@@ -4,13 +4,15 @@ namespace Gache.Compare.Neighbours;
 
 /// <summary>An application that asks much. Each connection sends its pipeline, reads all replies, and starts again.</summary>
 /// <param name="Name">Its name in <c>--works</c> and in the table.</param>
-/// <param name="Connections">The number of its connections to the leader.</param>
+/// <param name="Connections">The number of its connections.</param>
 /// <param name="Depth">The number of commands in a pipeline.</param>
 /// <param name="CommandOf">Returns the command for a connection's number and a position in its pipeline.</param>
 internal sealed record Neighbour(string Name, int Connections, int Depth, Func<int, int, string[]> CommandOf)
 {
     private const string MillisecondScript = "local deadline = os.clock() + 0.001 redis.call('GET', KEYS[1]) "
         + "repeat local sum = 0 for n = 1, 2000 do sum = sum + n end until os.clock() >= deadline return redis.call('INCR', KEYS[1])";
+
+    private const string ReportScript = "local deadline = os.clock() + 0.2 repeat redis.call('GET', KEYS[1]) until os.clock() >= deadline";
 
     private static readonly Neighbour DeepWrites = new("deep-writes", 50, 1_000, static (c, i) => ["SET", $"w:{c}:{i}", LoadProgram.Value]);
 
@@ -25,6 +27,11 @@ internal sealed record Neighbour(string Name, int Connections, int Depth, Func<i
 
         // Without ASYNC, the reply waits until all keys are deleted. So the round covers the whole sweep.
         new("flush", 1, 2, static (_, i) => i == 0 ? ["SELECT", "1"] : ["FLUSHDB"]) { SetUp = FillCache(), RunsOnce = true },
+        new("long-script", 1, 1, static (_, _) => ["EVAL", ReportScript, "1", "report"]),
+        new("endless-script", 1, 1, static (_, _) => ["EVAL", "while true do redis.call('GET', KEYS[1]) end", "1", "report"]),
+        new("large-hash", 1, 1, static (_, _) => ["HGETALL", "large"]) { SetUp = FillHash("large", 1_000_000) },
+        new("medium-hash", 1, 1, static (_, _) => ["HGETALL", "medium"]) { SetUp = FillHash("medium", 100_000) },
+        new("small-hash", 1, 1, static (_, _) => ["HGETALL", "small"]) { SetUp = FillHash("small", 10_000) },
     ];
 
     /// <summary>The commands that store its data. Their replies must be short.</summary>
@@ -33,9 +40,15 @@ internal sealed record Neighbour(string Name, int Connections, int Depth, Func<i
     /// <summary>True if it destroys its data, as a flush does. Then each round sets the data up, and sends the pipeline once.</summary>
     public bool RunsOnce { get; init; }
 
+    /// <summary>True if the bystander is at all nodes, and each round sends the load to the next one.</summary>
+    public bool VisitsAllNodes => Connections == 1;
+
     /// <summary>The commands of each connection.</summary>
     public IEnumerable<IEnumerable<string[]>> Pipelines =>
         Enumerable.Range(0, Connections).Select(c => Enumerable.Range(0, Depth).Select(i => CommandOf(c, i)));
+
+    private static IEnumerable<string[]> FillHash(string key, int fields) => Enumerable.Range(0, fields).Chunk(500)
+        .Select(part => (string[])["HSET", key, .. part.SelectMany(static i => (string[])[$"order:{i}", $"paid:{i}"])]);
 
     /// <summary>Returns the commands that store a million keys in database 1.</summary>
     private static IEnumerable<string[]> FillCache()

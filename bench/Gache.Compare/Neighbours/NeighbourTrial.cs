@@ -3,13 +3,13 @@ using Gache.Compare.Wires;
 
 namespace Gache.Compare.Neighbours;
 
-/// <summary>The figures of one round. The arrays have the p99 in milliseconds at the leader, and then at a follower, if any.</summary>
+/// <summary>The figures of one round. The arrays have the p99 in milliseconds at the leader, and then at followers, if any.</summary>
 internal sealed record NeighbourRound(
     double[] LockP99, double[] SessionP99, long BystanderErrors, double SuccessesPerSecond, long NeighbourErrors, string? FirstError);
 
 /// <summary>Measures bystanders beside one neighbour at one server, round by round.</summary>
 /// <param name="neighbour">The load.</param>
-/// <param name="findAddresses">Returns the present leader, and then a follower, if any.</param>
+/// <param name="findAddresses">Returns the present leader, and then its followers.</param>
 internal sealed class NeighbourTrial(Neighbour neighbour, Func<Task<string[]>> findAddresses)
 {
     private readonly byte[][] pipelines = [.. neighbour.Pipelines.Select(BlockingClient.Encode)];
@@ -21,6 +21,7 @@ internal sealed class NeighbourTrial(Neighbour neighbour, Func<Task<string[]>> f
     public async Task<NeighbourRound> RunAsync(TimeSpan duration, CancellationToken stop)
     {
         string[] addresses = await findAddresses().ConfigureAwait(false);
+        if (!neighbour.VisitsAllNodes) addresses = [.. addresses.Take(2)];
         if (!isSetUp || neighbour.RunsOnce)
         {
             using RespConnection connection = await RespConnection.OpenAsync(addresses[0], stop).ConfigureAwait(false);
@@ -28,7 +29,8 @@ internal sealed class NeighbourTrial(Neighbour neighbour, Func<Task<string[]>> f
             isSetUp = true;
         }
 
-        BlockingClient[] clients = [.. pipelines.Select(_ => new BlockingClient(addresses[0]))];
+        string loaded = addresses[neighbour.VisitsAllNodes ? Rounds.Count % addresses.Length : 0];
+        BlockingClient[] clients = [.. pipelines.Select(_ => new BlockingClient(loaded))];
         Bystander[] locks = [.. addresses.Select(Bystander.WithLock)];
         Bystander[] sessions = [.. addresses.Select(Bystander.WithSession)];
         Bystander[] bystanders = [.. locks, .. sessions];

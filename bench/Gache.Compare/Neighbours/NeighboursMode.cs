@@ -30,10 +30,10 @@ internal static class NeighboursMode
         if (options.Other is not null) yield return ("other", options.Other);
     }
 
-    public static async Task<string[]> LeaderAndFollowerAsync(GacheNodes nodes, CancellationToken stop)
+    public static async Task<string[]> LeaderAndFollowersAsync(GacheNodes nodes, CancellationToken stop)
     {
         int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false);
-        return [nodes.Addresses[leader], nodes.Addresses[(leader + 1) % nodes.Addresses.Count]];
+        return [.. nodes.Addresses.Skip(leader), .. nodes.Addresses.Take(leader)];
     }
 
     private static async Task MeasureAsync(Workbench bench, CompareOptions options, Neighbour[] neighbours, CancellationToken stop)
@@ -43,14 +43,14 @@ internal static class NeighboursMode
         foreach ((string name, string program) in BuildsOf(options))
         {
             GacheNodes nodes = await GacheNodes.StartAsync(bench, name, program, 3, stop, options: NodeOptions).ConfigureAwait(false);
-            subjects.Add(($"{name} build", () => LeaderAndFollowerAsync(nodes, stop)));
+            subjects.Add(($"{name} build", () => LeaderAndFollowersAsync(nodes, stop)));
         }
 
         (_, int port) = await peer.StartAsync(bench, [], stop).ConfigureAwait(false);
         subjects.Add((peer.Title, () => Task.FromResult<string[]>([Workbench.Local(port)])));
 
         var table = new MarkdownTable(
-            "neighbour", "server", "lock's p99 at the leader, ms", "at a follower", "session's p99 at both", "bystander's errors",
+            "neighbour", "server", "lock's p99 at the leader, ms", "at a follower", "session's p99 at each", "bystander's errors",
             "neighbour's successful commands a second", "this build ÷ that", "neighbour's errors");
         List<string> errors = [];
         foreach (Neighbour neighbour in neighbours)
@@ -91,10 +91,10 @@ internal static class NeighboursMode
         return
         [
             Over(static round => round.LockP99[0]).Show("0.0"),
-            nodes > 1 ? Over(static round => round.LockP99[1]).Show("0.0") : "",
+            nodes > 1 ? Over(static round => round.LockP99.Skip(1).Max()).Show("0.0") : "",
             string.Join("; ", Enumerable.Range(0, nodes).Select(node => Over(round => round.SessionP99[node]).ShowMedian("0.0"))),
             Sum(static round => round.BystanderErrors),
-            hasLoad ? Spread.Of(rates).ShowMedian("N0") : "",
+            hasLoad ? Spread.Of(rates).ShowMedian(rates.Max() < 100 ? "0.00" : "N0") : "",
             hasLoad && rounds != ofThisBuild ? ratio.Show("0.00") : "",
             Sum(static round => round.NeighbourErrors),
         ];

@@ -77,7 +77,7 @@ internal sealed class RateRows(Workbench bench, CompareOptions options, Cancella
         {
             GacheNodes nodes = await GacheNodes.StartAsync(bench, $"{group}-{name}", program, 3, stop, options: NeighboursMode.NodeOptions)
                 .ConfigureAwait(false);
-            string[] addresses = await NeighboursMode.LeaderAndFollowerAsync(nodes, stop).ConfigureAwait(false);
+            string[] addresses = (await NeighboursMode.LeaderAndFollowersAsync(nodes, stop).ConfigureAwait(false))[..2];
             await RedisWork.SetKeysAsync(addresses[0], stop).ConfigureAwait(false);
             builds.Add([.. addresses.Select(static address => new Server(address))]);
         }

@@ -68,6 +68,7 @@ public static class CallKinds
         CallKind.ImportLinks => new(LaneKind.Bulk),
         CallKind.TaggedSteps => new(LaneKind.Bulk, EndsWithCaller: true),
         CallKind.EndTurns => new(LaneKind.Control),
+        CallKind.LongRead => new(LaneKind.Long, EndsWithCaller: true),
     };
 
     private sealed record Row(LaneKind Lane, bool EndsWithCaller = false, bool IsGossip = false);

@@ -1,4 +1,6 @@
 using Gache.Cluster.Calls;
+using Gache.Cluster.Gossip;
+using Gache.Cluster.Slots;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.History;
@@ -146,16 +148,17 @@ public sealed class NodeWatches
         else if (leastEndangered is { } held) CutOffTheSlowest(watchers, Math.Max(2 * held, Options.MaxInFlightBytes / 16));
     }
 
-    /// <summary>Lets the watches cover a cluster that the shard has become a part of. Running watches go on.</summary>
-    /// <param name="cluster">The node's part in that cluster.</param>
+    /// <summary>Lets the watches use other nodes, as in a cluster that the shard has become a part of. Running watches go on.</summary>
+    /// <param name="view">Returns those nodes.</param>
+    /// <param name="map">Returns their slots and leaders.</param>
     /// <param name="peers">Calls other nodes.</param>
     /// <param name="own">Returns the node's replica.</param>
-    public void Widen(ClusterNode cluster, ICalls peers, Func<Replica?> own)
+    public void Widen(Func<GossipView> view, Func<SlotMap> map, ICalls peers, Func<Replica?> own)
     {
         (Options.Calls, Options.Replica) = (peers, own); // first, because a map names nodes to call
         Interlocked.MemoryBarrier();
         if (Planted.Is(PlantedFault.WidenedWithoutMap)) return;
-        (Options.View, Options.Map) = (() => cluster.View, () => cluster.Map);
+        (Options.View, Options.Map) = (view, map);
     }
 
     /// <summary>Ends all watches, each with its cursor, and refuses new ones.</summary>

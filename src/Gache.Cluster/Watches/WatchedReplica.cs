@@ -25,6 +25,7 @@ internal sealed class WatchedReplica(WatchesOptions options, TickClock clock)
     /// <summary>Returns the history of a shard. Returns null if its replica is not here, or has not followed the shard for a while. New changes do not reach it then.</summary>
     public ChangeHistory? FollowingHistoryOf(ShardId shard)
     {
+        if (options.Calls is not null && options.Status().IsLent) return null; // it applies nothing during a long read
         long since = Volatile.Read(ref behindSince);
         return since == 0 || clock.Now - since < WatchBounds.InTicks(WatchBounds.Behind) ? ReplicaOf(shard)?.History : null;
     }

@@ -1,3 +1,5 @@
+using Gache.Store.Effects;
+
 namespace Gache.Commands.Scripts;
 
 /// <summary>The commands that a script may call: those on keys and channels, and a few that a client's node answers otherwise.</summary>
@@ -46,6 +48,7 @@ public static class CallableCommands
 
     private static void Describe(CommandContext context, in RespArgs args)
     {
+        if (context.Stored.IsOfFollower) context.Stored.Refuse(CommandEnd.NeedsLeader); // scripts expect the role "master"
         context.Stored.Spend(WorkOfInfo + ((long)args.Count * WorkOfSection));
         if (!context.Stored.IsRefused) context.Reply.Bulk(context.DescribeNode?.Invoke(args, context.Application) ?? "");
     }

@@ -15,8 +15,8 @@ internal sealed class ScriptRun
     /// <summary>The largest reply follows the node's memory, and a script may allocate at most this many times as much.</summary>
     private const int MemoryByReply = 5;
 
-    /// <summary>Any client can send an endless loop. So a call with scripts leaves the replica's step sooner than others.</summary>
-    private const long MaxWorkInStep = AppliedKeys.MaxCommandWork / 4;
+    /// <summary>Any client can send an endless loop. So a call with scripts leaves the replica's step sooner than other writes.</summary>
+    private const long MaxWorkInStep = AppliedKeys.BriefWork;
 
     private const int WorkOfRun = 2_048;
     private const int WorkOfCall = 512;
@@ -110,6 +110,12 @@ internal sealed class ScriptRun
     {
         isError = true;
         if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, NoteError(error).Text);
+        if (context.Stored.IsOfFollower && !row!.OnlyReadsKeys(args))
+        {
+            context.Stored.Refuse(CommandEnd.NeedsLeader);
+            throw new RefusedException(lua.Line);
+        }
+
         context.OnScriptCall?.Invoke(context.Keys.Database, args);
         int from = context.Replies.Length;
         ReportWork();

@@ -44,6 +44,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>Asks the leaders that long requests have lost; null in a node that asks no questions.</summary>
     public LeaderSurvival? Survival { get; set; }
 
+    /// <summary>Takes long reads to followers; null in a node that asks no questions.</summary>
+    public LongReadRouter? LongReads { get; set; }
+
     /// <summary>Runs the searches that outlast their first slice; null in a node that answers none.</summary>
     public SearchScheduler? Searches { get; init; }
 

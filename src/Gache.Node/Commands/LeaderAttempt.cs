@@ -1,3 +1,4 @@
+using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Node.Batches;
@@ -22,6 +23,7 @@ internal sealed class LeaderAttempt(
 {
     private static readonly ShardResult TooOld = ShardResult.Refused(new(RefusalCode.MemberTooOld, "the shard is below feature level 3"));
     private static readonly ShardResult NoMemory = ShardResult.Refused(RedisErrors.NoReplyMemory);
+    private static readonly ShardResult NeedsLeader = new(ShardResultKind.MustRunLong);
 
     private readonly Router router = runner.Router;
     private readonly CommandOperation head = (CommandOperation)operations[0];
@@ -126,39 +128,73 @@ internal sealed class LeaderAttempt(
         return head.Deadline?.RetryIfBusy(end) ?? end;
     }
 
-    private Task<ShardResult> RunLongAsync(CommandOperation operation)
+    /// <summary>Runs a long request: at a follower as long as it only reads (P20), and else at the leader.</summary>
+    private async Task<ShardResult> RunLongAsync(CommandOperation operation)
     {
-        if (head.Deadline is not { } deadline) return AskLongAsync(operation);
-        return deadline.RunLongAsync(() => head.Turns is { } turns
-            ? turns.RunLongAsync(turns.Gates.Of(head.Slot), AskAfterWaitAsync)
-            : AskLongAsync(operation));
+        (CommandCall call, LongReadRouter? reads) = (operation.Call!, runner.Parts.LongReads);
+        (call.Client, operation.LostLeaders) = (head.Deadline?.Client, operation.LostLeaders ?? []);
+        ShardResult end = NeedsLeader;
+        if (reads is not null && reads.MayTake(call))
+        {
+            end = await InLongTurnAsync(isWrite: false, async () =>
+                await reads.TryAsync(own, peer, head.Slot, (reader, until) => AskReaderAsync(operation, reader, until), gone)
+                    .ConfigureAwait(false) ?? NeedsLeader).ConfigureAwait(false);
+        }
 
-        async Task<ShardResult> AskAfterWaitAsync() =>
-            await MayStillAskAsync().ConfigureAwait(false) ? await AskLongAsync(operation).ConfigureAwait(false) : default;
+        if (end.Kind != ShardResultKind.MustRunLong) return end;
+        end = await InLongTurnAsync(isWrite: true, () => AskLongAsync(operation, peer, CallKind.LongCommands, gone)).ConfigureAwait(false);
+        if (end.Kind == ShardResultKind.Replied) reads?.Note(call, end.HasChanged);
+        return end;
     }
 
-    private async Task<ShardResult> AskLongAsync(CommandOperation operation)
+    private Task<ShardResult> InLongTurnAsync(bool isWrite, Func<Task<ShardResult>> askAsync)
     {
-        operation.Call!.Client = head.Deadline?.Client;
-        List<LostLeader> lost = operation.LostLeaders ??= [];
-        ShardResult end = (await AskAsync([operation.Call], isLong: true, lost).ConfigureAwait(false))[0];
+        if (head.Deadline is not { } deadline) return askAsync();
+        return deadline.RunLongAsync(() => head.Turns is { } turns
+            ? turns.RunLongAsync(turns.Gates.Of(head.Slot), isWrite, AskAfterWaitAsync)
+            : askAsync());
+
+        async Task<ShardResult> AskAfterWaitAsync() =>
+            await MayStillAskAsync().ConfigureAwait(false) ? await askAsync().ConfigureAwait(false) : default;
+    }
+
+    private async Task<ShardResult> AskReaderAsync(CommandOperation operation, ClusterPeer? reader, CancellationToken until)
+    {
+        if (reader is null && !router.KnowsSlotsAsFollower) return ShardResult.Refused(LongReadRouter.Unsure);
+        ShardResult end = await AskLongAsync(operation, reader, CallKind.LongRead, until).ConfigureAwait(false);
+        return end.MayGoElsewhere && operation.LostLeaders!.Count > 1 ? ShardResult.Error(RedisErrors.EndedLeader) : end;
+    }
+
+    private async Task<ShardResult> AskLongAsync(CommandOperation operation, ClusterPeer? member, CallKind kind, CancellationToken until)
+    {
+        List<LostLeader> lost = operation.LostLeaders!;
+        operation.WasForwarded = member is not null;
+        ShardResult end = (await AskAsync([operation.Call!], member, kind, lost, until).ConfigureAwait(false))[0];
         if (end.MayGoElsewhere && lost.Count > 1 && runner.Parts.Survival is { } survival)
             await survival.RemoveSurvivorAsync(lost).ConfigureAwait(false);
 
         return end;
     }
 
-    private async Task<ShardResult[]> AskAsync(List<CommandCall> asked, bool isLong = false, List<LostLeader>? lost = null)
+    private Task<ShardResult[]> AskAsync(List<CommandCall> asked)
+    {
+        for (int i = 0; i < calls.Count; i++) ((CommandOperation)operations[i]).WasForwarded = peer is not null;
+        return AskAsync(asked, peer, CallKind.Commands, lost: null, gone);
+    }
+
+    private async Task<ShardResult[]> AskAsync(
+        List<CommandCall> asked, ClusterPeer? member, CallKind kind, List<LostLeader>? lost, CancellationToken until)
     {
         // The reply to a write cannot be refused when it has arrived, so it may exceed the budget. Then no further call is sent (P10).
-        if (peer is not null && runner.Replies.Taken > runner.Replies.LimitBytes) return [.. asked.Select(static _ => NoMemory)];
-        for (int i = 0; i < calls.Count; i++) ((CommandOperation)operations[i]).WasForwarded = peer is not null;
+        if (member is not null && runner.Replies.Taken > runner.Replies.LimitBytes) return [.. asked.Select(static _ => NoMemory)];
+        bool isLong = kind != CallKind.Commands;
         TimeSpan limit = isLong ? runner.LongTimeout + runner.Timeout : runner.Timeout;
-        if (peer is not null)
-            return await RequestHandler.CallAsync(router, own, peer, asked, isLong, limit, gone, lost).ConfigureAwait(false);
+        if (member is not null)
+            return await RequestHandler.CallAsync(router, own, member, asked, kind, limit, until, lost).ConfigureAwait(false);
 
-        ShardResult[] here = await runner
-            .RunHereAsync(own, head.Permit, [.. asked], ReadLevel.Linearizable, isLong, head.Deadline, gone).ConfigureAwait(false);
+        ReadLevel level = kind == CallKind.LongRead ? ReadLevel.LinearizableAtAnyMember : ReadLevel.Linearizable;
+        ShardResult[] here =
+            await runner.RunHereAsync(own, head.Permit, [.. asked], level, isLong, head.Deadline, until).ConfigureAwait(false);
         await router.Yield(); // this thread has run the replica's step, and has other requests to answer
         return here;
     }

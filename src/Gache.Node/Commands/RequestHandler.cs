@@ -42,15 +42,16 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     /// <summary>Sends calls to a leader. If its answer does not come, the log of its shard tells their outcome.</summary>
     /// <remarks>
     /// Scripts go as their hashes. If the leader lacks one, the calls go again with the texts. A leader that does not answer is added
-    /// to <paramref name="lost"/>.
+    /// to <paramref name="lost"/>. <see cref="CallKind.LongRead"/> goes to a follower, and needs no receipt.
     /// </remarks>
     public static async Task<ShardResult[]> CallAsync(
-        Router router, IShard own, ClusterPeer peer, List<CommandCall> calls, bool isLong, TimeSpan timeout, CancellationToken gone,
+        Router router, IShard own, ClusterPeer peer, List<CommandCall> calls, CallKind kind, TimeSpan timeout, CancellationToken gone,
         List<LostLeader>? lost = null)
     {
         HashSet<Script> texts = [];
         (long began, TimeSpan left) = (router.Time.GetTimestamp(), timeout);
-        bool isRead = calls.TrueForAll(static call => call.IsReadOnly);
+        (bool isLong, bool isForLeader) = (kind != CallKind.Commands, kind != CallKind.LongRead);
+        bool isRead = !isForLeader || calls.TrueForAll(static call => call.IsReadOnly);
         if (isRead) return await SendAsync(null, gone).ConfigureAwait(false);
         (ShardResult[] ends, Receipt logged) =
             await router.WriteInTermAsync(own, peer, SendAsync, new(timeout), parts: 1, gone).ConfigureAwait(false);
@@ -65,8 +66,8 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
 
         async Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until)
         {
-            Task<CallResult> CallAsAsync(CallKind kind, ReadOnlyMemory<byte> body) =>
-                router.CallAsync(peer, calls[0].Slot, kind, body, isRead || ticket is { IsForeign: true }, until, left);
+            Task<CallResult> CallAsAsync(CallKind sent, ReadOnlyMemory<byte> body) =>
+                router.CallAsync(peer, calls[0].Slot, sent, body, isForLeader && (isRead || ticket is { IsForeign: true }), until, left);
 
             bool tellsSplit = calls.Exists(static call => call is { IsOnOneSlot: false, Commands: [{ Row.Merge: ReplyMerge.Ok }] })
                 && router.LevelOf(own.Status, peer) >= FeatureLevels.Fifth;
@@ -77,14 +78,15 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
                 TellsMarks = !isRead && router.LevelOf(own.Status, peer) >= FeatureLevels.Tenth,
             };
             ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
-            CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body).ConfigureAwait(false);
-            if (isLong && result.IsOfUnknownKind)
+            CallResult result = await CallAsAsync(kind, body).ConfigureAwait(false);
+            if (kind == CallKind.LongCommands && result.IsOfUnknownKind)
             {
                 bool fits = body.Length <= CallLimits.MaxBodyBytes && RequestWire.HasShortCounts(calls[0]);
                 if (!fits) return [ShardResult.Error(RedisErrors.LeaderTooOld)];
                 result = await CallAsAsync(CallKind.Commands, RequestWire.Encode(request, texts)).ConfigureAwait(false);
             }
 
+            if (result.IsTooLarge && !isForLeader) return [new ShardResult(ShardResultKind.MustRunLong)];
             if (result.IsTooLarge && calls.Count == 1) return [ShardResult.Error(RedisErrors.TooLargeForLeader(result.Detail))];
             if (result.Outcome == CallOutcome.Unknown) lost?.Add(new LostLeader(peer, began));
             if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
@@ -99,7 +101,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             }
 
             return (result.Outcome == CallOutcome.Answered ? RequestWire.ReadEnds(result.Body, calls) : null)
-                ?? [.. calls.Select(call => ShardResult.Refused(Router.RefusalOf(peer, result, call.IsReadOnly)))];
+                ?? [.. calls.Select(call => ShardResult.Refused(Router.RefusalOf(peer, result, isRead || call.IsReadOnly)))];
         }
     }
 
@@ -133,9 +135,16 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
 
         // The request counts for the budget, too. A reply that can never fit beside it must not be told to try again.
         long freeBytes = Math.Max(SmallBytes, Math.Min(budget.LimitBytes, MaxLongBytes) - body.Length);
-        int maxReplyBytes = kind == CallKind.LongCommands ? (int)freeBytes : RequestWire.MaxCallBytes;
+        int maxReplyBytes = kind == CallKind.Commands ? RequestWire.MaxCallBytes : (int)freeBytes;
         ForwardedCalls? forwarded = RequestWire.ReadRequest(body, parts.Scripts, maxReplyBytes, isReleased: !tellsKinds);
-        if (own is null || forwarded is null || router.Cluster is { IsComparing: true })
+        bool isLongRead = kind == CallKind.LongRead;
+        if (isLongRead && !router.KnowsSlotsAsFollower)
+        {
+            answer(RequestWire.Encode(LongReadRouter.Unsure));
+            return;
+        }
+
+        if (own is null || forwarded is null || (!isLongRead && router.Cluster is { IsComparing: true }))
         {
             answer(RequestWire.Encode(own is null ? Starting : forwarded is null ? Unreadable : ManyHandler.Comparing));
             return;
@@ -155,7 +164,8 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         }
 
         using var share = new BudgetShare(budget);
-        var request = new ShardRequest([.. forwarded.Calls], share, ReadLevel.Linearizable, forwarded.Term, forwarded.IsLong, abandoned)
+        ReadLevel level = isLongRead ? ReadLevel.LinearizableAtAnyMember : ReadLevel.Linearizable;
+        var request = new ShardRequest([.. forwarded.Calls], share, level, forwarded.Term, forwarded.IsLong, abandoned)
         {
             Outdated = router.Cluster?.Outdated, Receipt = forwarded.Receipt, NoMemory = ShardWork.NoRoom, Parts = parts,
             TellsKinds = tellsKinds, MayYield = !from.NeverYields, IsForwarded = true, IsRetried = true,

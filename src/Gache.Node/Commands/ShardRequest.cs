@@ -52,12 +52,13 @@ internal sealed class ShardRequest : StoreRequest
     private ScriptTrace? trace; // only while somebody monitors
     private Refusal? unreadable;
     private WorkerMark? mark; // of the running call's connection, with the changes of its earlier calls
+    private bool hasReader;
     private bool hasRenamed; // the last call, across slots
 
     /// <summary>Creates the request.</summary>
     /// <param name="calls">The calls.</param>
     /// <param name="share">Grows with the replies.</param>
-    /// <param name="level">The promise if all calls only read.</param>
+    /// <param name="level">The promise if all calls only read. A long call for any member is a long read, also if it is a script.</param>
     /// <param name="term">The only term in which the calls may run; 0 for any.</param>
     /// <param name="isLong">True for one call that has taken too long for the step.</param>
     /// <param name="abandoned">Cancelled when the calls must not begin any more.</param>
@@ -67,6 +68,7 @@ internal sealed class ShardRequest : StoreRequest
         (isSentAsLong, isLong) = (isLong, isLong && !IsSearch); // a search takes no loan (P18)
         (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
         for (int i = 0; i < calls.Length; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
+        IsReadOnly |= isLong && level == ReadLevel.LinearizableAtAnyMember;
         bool mayUseLease = Array.TrueForAll(calls, static call => call.Options.MayUseLease);
         if (mayUseLease && level == ReadLevel.Linearizable) Level = ReadLevel.Leased;
         if (mayUseLease && level == ReadLevel.LinearizableAtAnyMember) Level = ReadLevel.LeasedAtAnyMember;
@@ -115,7 +117,7 @@ internal sealed class ShardRequest : StoreRequest
     /// <returns>A task that completes on a thread that must not block. Call <see cref="End"/> then.</returns>
     public ValueTask RunAsync(IShard own, Permit permit)
     {
-        waits = own.ItemWaits;
+        (waits, hasReader) = (own.ItemWaits, own.Status.HasReader);
         return IsSearch && Parts.Searches is { } scheduler ? RunSearchAsync(own, permit, scheduler) : own.RunAsync(permit, this);
     }
 
@@ -246,6 +248,7 @@ internal sealed class ShardRequest : StoreRequest
         (keys as Rehearsal)?.Mark = mark;
         if (!call.IsOnOneSlot) CallLinks.Begin(call, keys, Parts);
         if (IsLong && !keys.IsLarge && IsOnStringsOfOneSlot(call)) keys.AllowWork(MaxWorkOnStrings);
+        if (hasReader && !IsLong && IsReadWithoutScripts(call)) keys.AllowWork(AppliedKeys.BriefWork); // a script does that itself
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
         try
         {
@@ -299,6 +302,14 @@ internal sealed class ShardRequest : StoreRequest
         };
     }
 
+    private static bool IsReadWithoutScripts(CommandCall call)
+    {
+        for (int i = 0; call.IsReadOnly && i < call.Commands.Count; i++)
+            if (call.Commands[i].Script is not null) return false;
+
+        return call.IsReadOnly && call.MayOnlyRead;
+    }
+
     private static bool IsOnStringsOfOneSlot(CommandCall call) =>
         call is { IsTransaction: true, IsOnOneSlot: true } && call.Commands.All(static one => one.Row.Group == CommandGroup.Strings);
 
@@ -331,6 +342,11 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.Moving or CommandEnd.OtherShard when call.CanBeSplit => (new ShardResult(ShardResultKind.MustSplit), null),
             CommandEnd.NotServed or CommandEnd.Moving => (ShardResult.Refused(NotServed), null),
             CommandEnd.OtherShard => (default, RedisErrors.CrossSlot),
+
+            // A follower may have less memory than its leader, or a bad disk. A read must not fail for that.
+            CommandEnd.NeedsLeader or CommandEnd.TooMuchMemory or CommandEnd.Unreadable when IsLongRead =>
+                (new ShardResult(ShardResultKind.MustRunLong), null),
+            _ when IsLongRead && reply == ReplyState.TooLarge => (new ShardResult(ShardResultKind.MustRunLong), null),
             CommandEnd.TooMuchWork when !IsLong => (new ShardResult(ShardResultKind.MustRunLong), null),
             CommandEnd.TooLarge or CommandEnd.TooMuchMemory when !IsLong && keys.TakesLargeCommands =>
                 (new ShardResult(ShardResultKind.MustRunLong), null),

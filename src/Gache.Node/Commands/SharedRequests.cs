@@ -1,3 +1,4 @@
+using Gache.Cluster.Calls;
 using Gache.Cluster.Routing;
 using Gache.Commands;
 using Gache.Node.Batches;
@@ -132,7 +133,7 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
         try
         {
             ShardResult[] ends = router.Find(own, calls[0].Slot).Peer is { } leader && Router.IsOfOwnShard(leader, own.Status)
-                ? await RequestHandler.CallAsync(router, own, leader, calls, isLong: false, timeout, default).ConfigureAwait(false)
+                ? await RequestHandler.CallAsync(router, own, leader, calls, CallKind.Commands, timeout, default).ConfigureAwait(false)
                 : [];
             if (parts.Count > 1 && MayPassAlone(ends)) ends = [];
             if (parts.Count > 1) Separate(ends);

@@ -69,6 +69,9 @@ internal enum NodeQuestion : byte
     /// <summary>Returns the times in which the node has lately committed a batch, and confirmed a read.</summary>
     Latency = 58,
 
+    /// <summary>Returns the API addresses of the members that may run long reads, each with a line end, if the node leads.</summary>
+    NameReaders = 59,
+
     /// <summary>Replies when the node has a revision of the users.</summary>
     AwaitUsers = 72,
 

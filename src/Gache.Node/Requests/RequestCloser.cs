@@ -35,7 +35,7 @@ internal sealed class RequestCloser
         while (wait.IsPending)
         {
             ulong? lastIndex = await TryCloseAsync(leader, new TermTicket(wait.Id, wait.Term)).ConfigureAwait(false);
-            if (lastIndex > 0) wait.EndAt(lastIndex.Value);
+            if (lastIndex > 0 && wait.IsPending) wait.EndAt(lastIndex.Value); // it would end a long read for nothing
             if (lastIndex is not null) return;
             await Task.Delay(AskAgainAfter, router.Time).ConfigureAwait(false);
         }

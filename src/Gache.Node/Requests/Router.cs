@@ -99,6 +99,9 @@ internal sealed class Router
     /// <summary>True if this node can call others. A node that is alone or is starting cannot.</summary>
     public bool CanCall => calls is not null;
 
+    /// <summary>True if this node knows by itself which slots are outdated (P9). A read index says nothing about slots.</summary>
+    public bool KnowsSlotsAsFollower => Cluster is null or { HasComparedAsMember: true };
+
     /// <summary>Runs a continuation on the thread pool.</summary>
     public static void ToThreadPool(Action next) => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), next, preferLocal: false);
 
@@ -167,8 +170,7 @@ internal sealed class Router
     public bool IsOfOtherShard(int slot) => RouteOf(slot, isStaleRead: true).Shard is { } owner && owner != ownStatus!().Shard.ToString();
 
     /// <summary>Returns true if this follower's replica should get linearizable reads first. It names the leader if it cannot.</summary>
-    /// <remarks>A read index says nothing about slots. So this node must know by itself which ones are outdated (P9).</remarks>
-    public bool ReadsAsFollower(IShard own) => own.Status.AnswersReadsAsFollower && Cluster is null or { HasComparedAsMember: true };
+    public bool ReadsAsFollower(IShard own) => own.Status.AnswersReadsAsFollower && KnowsSlotsAsFollower;
 
     /// <summary>Returns the level at which this node's replica gets commands first; null if they go to the leader.</summary>
     /// <param name="own">This node's shard.</param>

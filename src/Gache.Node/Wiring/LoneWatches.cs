@@ -20,6 +20,7 @@ internal sealed class LoneWatches : IDisposable
     private readonly NodeWatches own;
     private readonly NodeWatches ofLeader;
     private readonly INodeThreads threads;
+    private readonly Action letOwnAskLeader;
     private IDisposable? ticking;
     private volatile bool isWidened;
     private bool isDisposed;
@@ -37,6 +38,7 @@ internal sealed class LoneWatches : IDisposable
         {
             Status = () => node.Status, Replica = () => node.Replica, MaxInFlightBytes = watchBytes, Run = threads.Run,
         });
+        letOwnAskLeader = () => own.Widen(() => shard.View, () => shard.Map, calls, () => node.Replica);
         long throughLeader = watchBytes / 4; // in addition to the limit of its own watches: a member that becomes leader has both
         ofLeader = new NodeWatches(new WatchesOptions
         {
@@ -56,8 +58,9 @@ internal sealed class LoneWatches : IDisposable
     /// <summary>Lets all watches cover the shards of a cluster. Their clients notice nothing.</summary>
     public void Widen(ClusterNode cluster, ICalls calls)
     {
-        own.Widen(cluster, calls, () => node.Replica);
-        ofLeader.Widen(cluster, calls, () => node.Replica);
+        using Lock.Scope locked = gate.EnterScope();
+        own.Widen(() => cluster.View, () => cluster.Map, calls, () => node.Replica);
+        ofLeader.Widen(() => cluster.View, () => cluster.Map, calls, () => node.Replica);
         isWidened = true;
     }
 
@@ -88,6 +91,10 @@ internal sealed class LoneWatches : IDisposable
 
         void TickBoth(int passed)
         {
+            // A former leader's watches read its own history, which stands still during a long read (P20).
+            lock (gate)
+                if (!isWidened && node.Status.IsLent) letOwnAskLeader();
+
             own.Tick(passed);
             ofLeader.Tick(passed);
         }

@@ -45,6 +45,7 @@ internal sealed class NodeCalls : ICallHandler
             [CallKind.CountKeys] = many,
             [CallKind.Commands] = commands,
             [CallKind.LongCommands] = commands,
+            [CallKind.LongRead] = commands,
             [CallKind.Question] = parts.AllNodes,
             [CallKind.ChangedKeys] = new ChangedKeysHandler(router, () => parts.Shard),
             [CallKind.KillScript] = new KillHandler(parts.Commands.LongScript),

@@ -68,6 +68,7 @@ internal class NodeParts
         Live = settings.Live ?? new LiveSettings(settings.Defaults);
         Live.Follow(Use);
         Commands.Survival = new LeaderSurvival(Router, AllNodes, () => Shard, () => Live.Values.MaxCommandTime);
+        Commands.LongReads = new LongReadRouter(Router, AllNodes, () => Shard);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
         CatalogCopies = new CatalogCopies(Router, () => Shard, settings.Memory, Commands);
         SlowClients = new SlowClientAlarm(Router.Time);

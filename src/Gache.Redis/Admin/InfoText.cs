@@ -87,7 +87,7 @@ internal sealed class InfoText
     {
         ReplicaStatus? newer = null;
         session.Login.Identify(out Grant grant);
-        if (session.Host is { Sentinel: null, Shard: { Status.IsStopped: false } own }
+        if (session.Host is { Sentinel: null, Shard: { Status: { IsStopped: false, IsLent: false } } own }
             && grant.ForCommand(grant.Application == 0 ? Keyspace.Needs : Rights.None) is { } permit)
         {
             var counting = own.InspectOwnAsync(permit, (store, _) => own.Status with

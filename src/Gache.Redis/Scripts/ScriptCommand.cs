@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using static Gache.Redis.Scripts.ScriptLookup;
 
 namespace Gache.Redis.Scripts;
@@ -30,17 +31,16 @@ internal static class ScriptCommand
         return Task.CompletedTask;
     }
 
-    /// <summary>Asks the leaders. A client that sees a cluster means only the shard of this node, as in Redis.</summary>
+    /// <summary>Asks leaders and followers. A client that sees a cluster means only the shard of this node, as in Redis.</summary>
     public static async Task KillAsync(RedisSession session, RespWriter reply)
     {
         session.Login.Identify(out Grant grant);
         RedisHost host = session.Host;
         bool isOfAllShards = !session.SeesCluster(grant) || host.OnlyForwards;
-        IEnumerable<ClusterPeer> leaders = host.Router.OtherMembers()
-            .Where(one => one.IsLeader && (isOfAllShards || one.Peer.Node == host.Shard?.Status.Leader))
-            .Select(static one => one.Peer);
+        IEnumerable<ClusterPeer> members = host.Router.OtherMembers().Select(static one => one.Peer)
+            .Where(peer => isOfAllShards || (host.Shard is { } own && Router.IsOfOwnShard(peer, own.Status)));
         if (grant.ForCommand(Rights.Admin) is null) reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)));
-        else if (await KillHandler.KillAsync(host.LongScript, host.Router, leaders).ConfigureAwait(false)) reply.Ok();
+        else if (await KillHandler.KillAsync(host.LongScript, host.Router, members).ConfigureAwait(false)) reply.Ok();
         else reply.Error("NOTBUSY No scripts in execution right now.");
     }
 

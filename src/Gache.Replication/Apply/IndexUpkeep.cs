@@ -31,6 +31,9 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
     /// <summary>True until the indexes have followed a start or a loaded snapshot. A later <c>FT.CREATE</c> does not count.</summary>
     public bool IsRebuilding => isStarting && (left & ~IndexWork.Keys) != IndexWork.None;
 
+    /// <summary>True if the last slice has left work.</summary>
+    public bool HasWork => left != IndexWork.None;
+
     /// <summary>True while very many changed keys are not indexed. A leader then proposes nothing.</summary>
     /// <remarks>Writes to indexed keys wait much earlier. This bounds the rest: expiry, eviction and plain deletes.</remarks>
     public bool IsFarBehind { get; private set; }

@@ -127,7 +127,8 @@ internal sealed class LeadershipTransfer(StepState state, MemberKeeper members, 
     /// <summary>Returns the voter that can take over best, or none. A priority counts only if the voter is up to date.</summary>
     private NodeId FindHeir() => core.Followers
         .Where(IsHeir)
-        .OrderByDescending(one => (one.Match >= core.ReplicatedIndex, members.Peers.PriorityOf(one.Node), one.Match, -one.SilentTicks))
+        .OrderByDescending(one => (one.Match >= core.ReplicatedIndex, members.Peers.PriorityOf(one.Node)))
+        .ThenByDescending(one => (members.Watch.ConditionOf(one.Node) == MemberCondition.Serves, one.Match, -one.SilentTicks))
         .FirstOrDefault().Node;
 
     private void KeepHandingOver(TaskCompletionSource done, long untilTick)

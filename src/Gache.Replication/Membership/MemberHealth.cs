@@ -8,7 +8,7 @@ public enum MemberCondition : byte
     /// <summary>The member knows of no fault. Members of earlier versions always say this.</summary>
     Serves = 0,
 
-    /// <summary>The member should not be asked to lead: it was a slow leader lately, or takes no writes.</summary>
+    /// <summary>The member should not be asked to lead: it was a slow leader lately, takes no writes, or runs long reads.</summary>
     DeclinesLead = 1,
 
     /// <summary>The member's process was told to stop.</summary>

@@ -16,7 +16,7 @@ namespace Gache.Replication.Proposals;
 /// <param name="store">Has the values that receipts name.</param>
 /// <param name="applied">The index that is applied when the replica starts.</param>
 /// <param name="maxKeptBytes">The most bytes of the receipts that are kept for other nodes. Writes that wait get a quarter more.</param>
-/// <param name="inStep">Runs an action in the step.</param>
+/// <param name="inStep">Runs an action in the step, and ends a long read that would delay it.</param>
 /// <param name="afterStep">Runs an action after the step.</param>
 internal sealed class Receipts(
     ulong process, KeyValueStore store, ulong applied, long maxKeptBytes, Action<Action> inStep, Action<Action> afterStep)
@@ -36,6 +36,9 @@ internal sealed class Receipts(
 
     /// <summary>The bytes of all receipts that were taken from entries with effects. They may be far more than the log has.</summary>
     public long RestoredBytes { get; private set; }
+
+    /// <summary>True while a request has lost its answer, and waits until an index is applied. Owned by the step.</summary>
+    public bool AreAwaited => closed.Count > 0 && closed.UnorderedItems.Any(one => WaitFor(one.Element) is not null);
 
     /// <summary>Begins to look for the receipt of a request, before it is sent. Any thread may call this.</summary>
     /// <param name="term">The only term in which the leader may execute the request.</param>

@@ -17,10 +17,13 @@ internal sealed class StoreLoan(Action<Action> run, Action signal)
     public long Ticks { get; set; }
 
     /// <summary>Lends the store. This must be the last thing that a step does.</summary>
-    public void Begin(Action work)
+    public void Begin(Action work) => Begin(run, work);
+
+    /// <summary>Lends the store in the same way, to the thread on which <paramref name="start"/> runs an action.</summary>
+    public void Begin(Action<Action> start, Action work)
     {
         (Ticks, isOut) = (0, true);
-        run(() =>
+        start(() =>
         {
             try
             {

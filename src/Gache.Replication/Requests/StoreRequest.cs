@@ -15,8 +15,11 @@ public abstract class StoreRequest
     /// <summary>True if no command changes keys. The request then needs a read round, and no rehearsal.</summary>
     public bool IsReadOnly { get; protected set; }
 
-    /// <summary>True if the request takes too long for the step. It is rehearsed alone, on another thread, even if it only reads.</summary>
+    /// <summary>True if the request takes too long for the step. It runs alone, on another thread.</summary>
     public bool IsLong { get; protected set; }
+
+    /// <summary>True for a long request to a follower. A leader rehearses each long request, even if it only reads.</summary>
+    public bool IsLongRead => IsLong && IsReadOnly;
 
     /// <summary>True if the caller tries again when the replica's queue is full. The request then gets only a part of that queue.</summary>
     public bool IsRetried { get; init; }

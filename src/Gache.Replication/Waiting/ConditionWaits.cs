@@ -191,6 +191,12 @@ internal sealed class ConditionWaits
     public void RefuseAll(Refusal why)
     {
         refusesAll = true;
+        RefuseWaiting(why);
+    }
+
+    /// <summary>Refuses the requests that wait at present.</summary>
+    public void RefuseWaiting(Refusal why)
+    {
         foreach (WaitingRequest request in waiting.InOrder.Where(request => !request.IsTrying)) Refuse(request, why);
     }
 

@@ -87,6 +87,7 @@ internal sealed class NodeMetrics
         Gauge("gache.server.leader_serves", "1 if the shard has a leader that executes writes. If the value is 0, /readyz gives the reason",
             status => status is { IsLeaderHeard: true, LeaderCondition: LeaderCondition.Serves } ? 1 : 0);
         Gauge("gache.server.is_leader", "1 if this node leads its shard", status => status.Role == ReplicaRole.Leader ? 1 : 0);
+        Gauge("gache.server.is_lent", "1 while this follower runs long reads, and forwards other reads", status => status.IsLent ? 1 : 0);
         Gauge("gache.server.is_learner",
             "1 if this node is a learner (a non-voting member)", status => status.Role == ReplicaRole.Learner ? 1 : 0);
         Gauge("gache.server.is_spare", "1 if this node is a spare", status => status.Own is { IsSpare: true } ? 1 : 0);
@@ -107,6 +108,7 @@ internal sealed class NodeMetrics
         Counter("gache.server.reads", "reads served, linearizable and stale", counters => counters.Reads);
         Counter("gache.server.read_rounds",
             "quorum round trips made to confirm linearizable reads", counters => counters.ReadRounds);
+        Counter("gache.server.long_reads", "long reads that this node has run as a follower", counters => counters.LongReads);
         Counter("gache.server.leased_reads", "reads served under a lease, without a round trip", counters => counters.LeasedReads);
         Counter("gache.server.lease_stalls", "commits that waited 5 ms or more for a follower's lease", counters => counters.LeaseStalls);
         Gauge("gache.server.requests_pending", "requests that are queued in this node's Raft replica", status => status.QueuedRequests);

@@ -17,6 +17,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The most work of one command (see <see cref="Spend"/>): about 50 ms, so that it causes no election (P10).</summary>
     public const long MaxCommandWork = 128L << 20;
 
+    /// <summary>The most work of a script in the replica's step, and of a read that a follower can take over: about 12 ms.</summary>
+    public const long BriefWork = MaxCommandWork / 4;
+
     /// <summary>Below feature level 4, a long command may do this many times as much work: about half a second.</summary>
     public const int LongFactor = 10;
 
@@ -396,7 +399,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
             store.Links.Note(new SlotLink(LinkKind.Undeclared, FirstSlot, slot), Now.StoreTime);
     }
 
-    private void CheckLimits()
+    private protected virtual void CheckLimits()
     {
         if (WorkLeft < 0) Refuse(CommandEnd.TooMuchWork);
         if (IsRefused) return;
@@ -478,6 +481,9 @@ public enum CommandEnd
 
     /// <summary>The command needs a value that is only on disk, and that cannot be read.</summary>
     Unreadable,
+
+    /// <summary>The command runs at a follower, and must not go on there.</summary>
+    NeedsLeader,
 
     /// <summary>The caller of the command's function has a reason of its own, or the function has a fault.</summary>
     Failed,

@@ -24,6 +24,9 @@ public abstract class Keyspace
     /// <summary>True if commands run outside the replica's step, so that they may take longer.</summary>
     public bool IsLong { get; set; }
 
+    /// <summary>True in a long read at a follower. A script is refused there at its first command that needs the leader.</summary>
+    public virtual bool IsOfFollower => false;
+
     /// <summary>False below feature level 3. Then no collection can be opened, and hashes and lists stay packed.</summary>
     public virtual bool HoldsItems => false;
 

@@ -19,6 +19,14 @@ public sealed class ScriptClock
         return last = date > last || last - date > MaxLeadMicroseconds ? date : last + 1;
     }
 
+    /// <summary>Returns the time for a script at a follower: the leader's date, or just after that of the last applied entry.</summary>
+    /// <remarks>Such a script takes longer than a millisecond. So the leader's next one still gets a later time.</remarks>
+    public ulong AtFollower(Moment ofLeader)
+    {
+        ulong date = ofLeader.RealDate * 1_000, afterEntry = Math.Max(last + 1_000, LeadOfEntryMicroseconds) - LeadOfEntryMicroseconds;
+        return afterEntry > date && afterEntry - date <= MaxLeadMicroseconds ? afterEntry : date;
+    }
+
     /// <summary>Continues after the scripts of another leader's entry, even if this machine's clock is behind.</summary>
     /// <param name="date">The date of the entry, in milliseconds since 1970.</param>
     public void Follow(ulong date) => last = Math.Max(last, (date * 1_000) + LeadOfEntryMicroseconds);

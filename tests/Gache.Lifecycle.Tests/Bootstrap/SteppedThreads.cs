@@ -20,6 +20,8 @@ internal sealed class SteppedThreads(int seed) : TaskScheduler, INodeThreads
 
     public void Run(Action work) => arrived.Enqueue(work);
 
+    public void RunLong(Action work) => Run(work);
+
     /// <summary>Runs work until all nodes wait for a later time.</summary>
     public void RunUntilIdle()
     {

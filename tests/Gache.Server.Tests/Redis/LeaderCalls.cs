@@ -1,6 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
@@ -80,6 +81,10 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
             is { } refusal)
         {
             done(new CallResult(CallOutcome.Refused, default, refusal));
+        }
+        else if (kind == CallKind.Question && body.Span is [(byte)NodeQuestion.NameReaders])
+        {
+            done(new CallResult(CallOutcome.Answered, "\u0001\n"u8.ToArray(), "")); // this leader has no follower that reads
         }
         else if (IsReleased && kind > CallKind.JoinedReads)
         {

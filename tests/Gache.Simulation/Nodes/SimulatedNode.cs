@@ -32,6 +32,7 @@ internal sealed class SimulatedNode : INodeThreads
 {
     private static readonly TimeSpan MostStartTime = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MostEndTime = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MostLongTime = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan MostRepair = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
@@ -111,6 +112,9 @@ internal sealed class SimulatedNode : INodeThreads
 
     /// <summary>Runs an action soon, as an event of this process. It takes the place of the thread pool.</summary>
     public void Run(Action work) => Process.After(TimeSpan.Zero, work);
+
+    /// <inheritdoc/>
+    public void RunLong(Action work) => Process.After(random.Between(TimeSpan.Zero, MostLongTime), work);
 
     /// <inheritdoc/>
     public IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry)

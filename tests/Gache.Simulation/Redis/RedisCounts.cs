@@ -40,6 +40,7 @@ internal static class RedisCounts
     public const string DroppedCaches = "invalidated caches";
     public const string Jobs = "jobs";
     public const string Groups = "large transactions";
+    public const string LongReads = "long reads at followers";
     public const string Wakings = "jobs after a long wait";
     public const string FreshReads = "reads of a rising counter";
     public const string FrozenReads = "old values from a frozen leader";

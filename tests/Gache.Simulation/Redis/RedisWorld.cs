@@ -47,6 +47,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.Tracking)) workloads.Add(new CachingClients(this, random.Fork()));
         if (world.Has(Features.SplitWrites)) workloads.Add(new SplitWrites(this, random.Fork()));
         if (world.Has(Features.LargeCommands)) workloads.Add(new LargeTransactions(this, random.Fork()));
+        if (world.Has(Features.LargeCommands)) workloads.Add(new LongReads(this, random.Fork()));
         if (world.Has(Features.FollowerReads) && world.Has(Features.Tallies)) workloads.Add(new ReplicaClients(this, random.Fork()));
         if (world.Has(Features.Leases)) workloads.Add(new FreshReads(this, random.Fork(), CreateCoups()));
         if (world.Has(Features.FollowerLeases) && plot == RedisPlot.Coups)

@@ -12,6 +12,13 @@ internal static class SampleScripts
         return redis.call('MGET', unpack(ARGV, 3))
         """;
 
+    private const string LongRead = """
+        local first = redis.call('GET', KEYS[1]) or 0
+        redis.call('PTTL', KEYS[3])
+        for i = 1, 3e6 do end
+        local counters = {first, redis.call('GET', KEYS[2]) or 0}
+        """;
+
     private static readonly Dictionary<string, Script> All = new()
     {
         ["read"] = Compile("return {redis.pcall('GET', KEYS[1]), redis.call('EXISTS', ARGV[1])}"),
@@ -56,6 +63,8 @@ internal static class SampleScripts
             """),
         ["transfer"] = Compile(Transfer),
         ["long-transfer"] = Compile($"for i = 1, 3e6 do end {Transfer}"),
+        ["long-read"] = Compile($"{LongRead} return counters"),
+        ["long-read-and-write"] = Compile($"{LongRead} redis.call('SET', KEYS[3], 1, 'PX', 10) return counters"),
         ["publish"] = Compile("redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', ARGV[1], ARGV[2])"),
     };
 

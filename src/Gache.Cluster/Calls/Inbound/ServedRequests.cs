@@ -1,3 +1,4 @@
+using Gache.Cluster.Calls.Outbound;
 using Gache.Primitives;
 
 namespace Gache.Cluster.Calls.Inbound;
@@ -107,7 +108,7 @@ internal sealed class ServedRequests(ByteBudget budget)
         && bytes < CallLimits.MaxServedBytes;
 
     /// <summary>Only the budget limits long requests. One of them would stop the reading, and its caller could not give it up.</summary>
-    private void CountBytes(ServedRequest request, int more) => bytes += request.Kind == CallKind.LongCommands ? 0 : more;
+    private void CountBytes(ServedRequest request, int more) => bytes += request.Kind.Lane() == LaneKind.Long ? 0 : more;
 
     private void Release(ulong id)
     {

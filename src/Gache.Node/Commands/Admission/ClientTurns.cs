@@ -90,15 +90,16 @@ internal sealed class ClientTurns(ShardGates gates, CommandDeadline deadline, Ac
         lane.Return(turn.Work);
     }
 
-    /// <summary>Runs a long request when few others of this node are under way at its shard.</summary>
-    public async Task<ShardResult> RunLongAsync(ShardGate gate, Func<Task<ShardResult>> run)
+    /// <summary>Runs a long request when few others of this node are under way at its shard's leader, or at its reader.</summary>
+    public async Task<ShardResult> RunLongAsync(ShardGate gate, bool isWrite, Func<Task<ShardResult>> run)
     {
         Turn turn = NewTurn();
-        turn.IsWrite = true;
+        turn.IsWrite = isWrite;
         ShardResult end = ShardResult.Refused(new Refusal(RefusalCode.DeadlineInQueue, RedisErrors.LateDetail));
         try
         {
-            if (await BeginAsync(turn, gate, gate.LongRequests).ConfigureAwait(false)) end = await run().ConfigureAwait(false);
+            TurnLane lane = isWrite ? gate.LongRequests : gate.LongReads;
+            if (await BeginAsync(turn, gate, lane).ConfigureAwait(false)) end = await run().ConfigureAwait(false);
             return end;
         }
         finally

@@ -24,12 +24,16 @@ internal sealed class ShardGate
         (smallReads, largeReads) = (new(reads, isSmall: true), new(reads));
         (smallWrites, largeWrites) = (new(writes, isSmall: true), new(writes));
         LongRequests = new(new(limits with { LeastWindow = 2 }));
+        LongReads = new(new(limits with { LeastWindow = 2 }));
         Flushes = new(new(limits with { LeastWindow = ManyLimits.MaxDeletions }));
         Retries = new(new(limits with { LeastWindow = 4 }));
     }
 
     /// <summary>The lane of long requests. Each counts as 1, because the leader runs them one by one.</summary>
     public TurnLane LongRequests { get; }
+
+    /// <summary>The lane of long requests to a follower. It is like <see cref="LongRequests"/>.</summary>
+    public TurnLane LongReads { get; }
 
     /// <summary>The lane of flushes. Each counts as 1. A node uses that of its own shard for all.</summary>
     public TurnLane Flushes { get; }
@@ -38,7 +42,7 @@ internal sealed class ShardGate
     public TurnLane Retries { get; }
 
     /// <summary>All lanes.</summary>
-    public TurnLane[] Lanes => [smallReads, largeReads, smallWrites, largeWrites, LongRequests, Flushes, Retries];
+    public TurnLane[] Lanes => [smallReads, largeReads, smallWrites, largeWrites, LongRequests, LongReads, Flushes, Retries];
 
     /// <summary>True if clients wait for large turns.</summary>
     public bool IsContended => !largeReads.Queue.IsEmpty || !largeWrites.Queue.IsEmpty;
@@ -62,6 +66,7 @@ internal sealed class ShardGate
     public void NoteProgress(bool isWrite, long milliseconds)
     {
         largeReads.Window.NoteProgress(milliseconds);
+        LongReads.Window.NoteProgress(milliseconds);
         if (!isWrite) return;
         largeWrites.Window.NoteProgress(milliseconds);
         LongRequests.Window.NoteProgress(milliseconds);

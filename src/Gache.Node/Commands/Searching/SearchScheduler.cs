@@ -42,6 +42,9 @@ internal sealed class SearchScheduler(
     /// <summary>A search waits this long for the index in one try. A forwarded one must answer within a short timeout.</summary>
     private static readonly TimeSpan LongestCatchUp = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>The search begins again at the leader. Its next slice would wait for a long read (P20).</summary>
+    private static readonly Refusal Lent = new(RefusalCode.NotServing, "this member runs a long read. Ask the leader");
+
     private static readonly TimeSpan PauseForMemory = TimeSpan.FromMilliseconds(32);
 
     private static readonly RespError TooMuchTime =
@@ -71,7 +74,7 @@ internal sealed class SearchScheduler(
         while (router.Time.GetElapsedTime(began) < LongestCatchUp)
         {
             await router.Yield();
-            if (!await slices.EnterAsync(0, LongestCatchUp, []).ConfigureAwait(false)) return false;
+            if (own.Status.IsLent || !await slices.EnterAsync(0, LongestCatchUp, []).ConfigureAwait(false)) return false;
             try
             {
                 Inspected<bool> isBehind = await own.InspectOwnAsync(permit, static (store, _) =>
@@ -199,6 +202,7 @@ internal sealed class SearchScheduler(
         try
         {
             if (pace.Pause > TimeSpan.Zero) await Task.Delay(pace.Pause, router.Time).ConfigureAwait(false);
+            if (own.Status.IsLent) return Lent;
             Inspected<TimeSpan> slice = await own.InspectOwnAsync(permit, (_, _) => RunSlice(pending)).ConfigureAwait(false);
             pending.Time += slice.Seen;
             return slice.Refusal;

@@ -94,6 +94,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
     {
         if (status.IsLoading) return "loading a snapshot from the leader";
         if (status is { IsStopped: true, HasCaughtUp: true }) return null; // all members apply the same large command
+        if (status.IsLent) return null; // it applies nothing during a long read, and its clients read at the leader
         ulong behind = status.ShardCommitIndex - Math.Min(status.ShardCommitIndex, status.AppliedIndex);
         bool isSecondAgoApplied = status.AppliedIndex >= status.ShardCommitIndexSecondAgo; // false while that index is unknown
         if (behind > MaxLagEntries && !isSecondAgoApplied) return string.Create(CultureInfo.InvariantCulture, $"behind by {behind} entries");

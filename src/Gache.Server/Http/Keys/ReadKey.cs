@@ -4,6 +4,7 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Server.Http.Access;
@@ -77,8 +78,12 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
         }
 
         if (answer.Refusal is { } refusal)
-            return router.FollowAsync(
-                context, read.Permit, refusal, read.Slot, ReadOnlyMemory<byte>.Empty, repeat: ToForward(context, read));
+        {
+            Repeatable repeat = ToForward(context, read);
+            if (repeat.IsStale && refusal.Code == RefusalCode.NotLeader) repeat = repeat with { Lent = read.Shard };
+            return router.FollowAsync(context, read.Permit, refusal, read.Slot, ReadOnlyMemory<byte>.Empty, repeat: repeat);
+        }
+
         if (context.Request.Headers.IfMatch.Count > 0 && AnswerUnlessMatched(context, answer) is { } declined) return declined;
         if (!answer.IsFound)
         {

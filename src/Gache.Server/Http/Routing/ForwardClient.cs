@@ -42,6 +42,9 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
     /// </summary>
     private static readonly TimeSpan PatienceAfterEnd = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>How often the stale read of a lent member checks that the member still has a leader.</summary>
+    private static readonly TimeSpan LeaderCheckInterval = TimeSpan.FromMilliseconds(250);
+
     private readonly ByteBudget bodies = settings.Memory.Part(MemoryBudgets.ForwardedBodies);
     private readonly ByteBudget answers = settings.Memory.Part(MemoryBudgets.ForwardedAnswers);
 
@@ -187,13 +190,22 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         (CallKind kind, TimeSpan waited) = wait is null ? (CallKind.Forward, TimeSpan.Zero) : (CallKind.ForwardWait, wait.Left);
 
         // The peer ends a waiting request by itself when the right ends, and then says whether it was carried out. Earlier versions do not.
-        using CancellationTokenSource? givingUp = wait is null ? null : CancellationTokenSource.CreateLinkedTokenSource(gone);
+        using CancellationTokenSource? givingUp =
+            wait is null && repeat?.Lent is null ? null : CancellationTokenSource.CreateLinkedTokenSource(gone);
         using CancellationTokenRegistration ending = givingUp is null
             ? default
             : permit.Ended.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelAfter(PatienceAfterEnd), givingUp);
-        CallResult result = await router.CallAsync(
+        Task<CallResult> calling = router.CallAsync(
             peer, repeat?.Slot ?? Router.NoSlot, kind, request.Encode(), isRead: repeat is not null, givingUp?.Token ?? default,
-            waited + router.CallTimeout).ConfigureAwait(false);
+            waited + router.CallTimeout);
+        while (repeat?.Lent is { } own && !calling.IsCompleted && !givingUp!.IsCancellationRequested)
+        {
+            await ((Task)calling.WaitAsync(LeaderCheckInterval, router.Time, CancellationToken.None))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!own.Status.IsLeaderHeard) await givingUp.CancelAsync().ConfigureAwait(false);
+        }
+
+        CallResult result = await calling.ConfigureAwait(false);
         return (result.Outcome == CallOutcome.Answered ? ForwardedAnswer.Parse(result.Body) : null, result);
     }
 
@@ -274,12 +286,13 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         }
     }
 
-    /// <summary>Sends a request that had no effect to the next leaders. Returns the last reply, or null if this node leads now.</summary>
+    /// <summary>Sends a request that had no effect to the next leaders. Returns the last reply, or null if this node can serve it.</summary>
     private ValueTask<Reply?> RetryAsync(
         HttpContext context, Permit permit, ForwardedRequest request, Repeatable repeat, Attempt<Reply?> last, long began) =>
         router.Loop.RunAsync<Reply?>(async isLast =>
         {
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return new(last.Result);
+            if (repeat.Lent is { Status.IsLent: false }) return default;
             (ClusterPeer? peer, Declined? nowhere) = router.FindAgain(repeat.Slot);
             if (nowhere is not null || (isLast && peer?.Node == last.Result?.Peer.Node)) return new(last.Result, WantsRetry: true);
             if (peer is null) return default;

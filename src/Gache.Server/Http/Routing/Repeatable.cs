@@ -11,6 +11,9 @@ internal sealed record Repeatable(int Slot, Func<ReadOnlyMemory<byte>, Task> Ser
 {
     /// <summary>Null for a request that changes nothing.</summary>
     public LoggedWrite? Write { get; init; }
+
+    /// <summary>This node's shard, if it has left a stale read to its leader (P20). It takes the read back if it loses that.</summary>
+    public IShard? Lent { get; init; }
 }
 
 /// <summary>A forwarded write whose result the log tells if the leader's answer is lost.</summary>

@@ -34,7 +34,8 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
     public Task SendToLeaderAsync(
         HttpContext context, Permit permit, string leaderApi, ReadOnlyMemory<byte>? body, PassedTxn? txn = null, Repeatable? repeat = null)
     {
-        if (!leaders.CanCall || !MustPassOn(context)) return Redirect.SendAsync(context, leaderApi);
+        bool expectsNoRedirect = repeat is { Lent: not null };
+        if (!leaders.CanCall || !(expectsNoRedirect || MustPassOn(context))) return Redirect.SendAsync(context, leaderApi);
         return leaders.NodeAt(leaderApi) is { } leader
             ? forwarding.SendAsync(context, permit, leader, body, txn, repeat)
             : ProblemAnswer.SendAsync(context, ProblemTable.NoLeader,
