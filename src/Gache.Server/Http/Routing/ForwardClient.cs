@@ -286,7 +286,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         }
     }
 
-    /// <summary>Sends a request that had no effect to the next leaders. Returns the last reply, or null if this node can serve it.</summary>
+    /// <summary>Sends a request that had no effect to the next leaders. Returns the last reply; null if this node serves it.</summary>
     private ValueTask<Reply?> RetryAsync(
         HttpContext context, Permit permit, ForwardedRequest request, Repeatable repeat, Attempt<Reply?> last, long began) =>
         router.Loop.RunAsync<Reply?>(async isLast =>
