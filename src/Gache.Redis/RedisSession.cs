@@ -272,10 +272,10 @@ internal sealed class RedisSession : IDisposable
         && (grant.User.Rules is { } rules ? ShowsSlots(rules.Commands) : grant.For(Rights.Observe) is not null);
 
     /// <summary>Writes the line that a node with the cluster's key logs for everything that needs <c>--operate</c>.</summary>
-    public void LogOperation(string command, string subcommand)
+    public void LogOperation(string command, string subcommand, Grant? caller = null)
     {
         login.Identify(out Grant grant);
-        host.AccessLog?.Write(grant, Details.Address, command, subcommand, (int)HttpStatusCode.OK, isRefused: false);
+        host.AccessLog?.Write(caller ?? grant, Details.Address, command, subcommand, (int)HttpStatusCode.OK, isRefused: false);
     }
 
     /// <summary>Returns how the node appears to a client. Without the right to see the cluster, it is one server with all keys.</summary>
@@ -435,6 +435,7 @@ internal sealed class RedisSession : IDisposable
         EndSubscriptions();
         Usage?.CountConnection(-1);
         Usage = null;
+        login.EndLoan();
         Watch.Dispose();
         ReplyMemory.Dispose();
     }

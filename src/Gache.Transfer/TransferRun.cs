@@ -28,7 +28,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     public void Export(RespEndpoint from, Action<ReadOnlySpan<byte>> write)
     {
         using RespSession source = RespSession.Open(from, clock);
-        new ServerIndexes(source).WarnOfAll(selection, "a file has only keys", report);
+        WarnOfIndexes(source);
         using var lines = new KeyLineWriter(write);
         foreach (KeyPart part in KeysOf(source).SelectMany(key => KeyPart.Split(key, Fail)))
         {
@@ -45,7 +45,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         using RespSession source = RespSession.Open(from, clock);
         if (ServerLibraries.Read(source) is [_, ..])
             report.Warn("functions are not exported to the file. Copy them with FUNCTION DUMP and FUNCTION RESTORE");
-        new ServerIndexes(source).WarnOfAll(selection, "a file has only keys", report);
+        WarnOfIndexes(source);
         RdbExport.Write(KeysOf(source), write, report, clock);
     }
 
@@ -61,7 +61,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         IEnumerable<SourceKey> keys = survey is null ? KeysOf(source) : KeysOf(source).Select(survey.Measure);
         if (report.IsMirror && mode != TransferMode.Verify) WriteDifferences(keys, from, source, target);
         else Deliver(keys, source, target);
-        if (selection is { Prefix: [], Database: null }) MoveLibraries(source, target);
+        if (selection.HasFunctions) MoveLibraries(source, target);
+        else if (selection.Application is not null && ServerLibraries.Read(source) is [_, ..]) report.Warn(KeyFile.NoFunctionsWithApp);
         MoveIndexes(source, target);
         survey?.AddTo(report, hasLogin: from.Credentials.Count > 0);
     }
@@ -87,6 +88,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         using RespSession source = RespSession.Open(from, clock);
         using RespSession target = RespSession.Open(to, clock);
         WarnOfNewJson(source, target);
+        if (target.HidesApplications)
+            report.Warn("until the import is finished, gache also suspends eviction and expiry dates for its applications");
         try
         {
             using var run = new FollowRun(from, source, target, selection, LimitsOf(target), mayRemove: confirm is not null, report, clock);
@@ -170,8 +173,16 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (!target.IsGache || report.IsMirror) ServerLibraries.NameOthers(libraries, target, report);
     }
 
-    private IEnumerable<SourceKey> KeysOf(RespSession source) =>
-        new WholeSource(source, selection, isVerifying: mode == TransferMode.Verify, report, clock).ReadAll();
+    private void WarnOfIndexes(RespSession source)
+    {
+        if (selection.MayHaveIndexes) new ServerIndexes(source).WarnOfAll(selection, "a file has only keys", report);
+    }
+
+    private IEnumerable<SourceKey> KeysOf(RespSession source)
+    {
+        if (source.HidesApplications) report.Warn($"the keys of applications in {source.Name} are left out. Export each with --app NAME");
+        return new WholeSource(source, selection, isVerifying: mode == TransferMode.Verify, report, clock).ReadAll();
+    }
 
     /// <summary>Returns gache's setting; null if the user may not read it, or if the version has none.</summary>
     private static bool? HasJson(RespSession gache) =>
@@ -208,6 +219,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     private string DescribeRemoval(RespEndpoint from, RespEndpoint to) =>
         $"{to.Name} will lose each key that {from.Name} does not have, in "
         + (selection.Database is { } database ? $"database {database}" : "all databases")
+        + (selection.Application is { } application ? $" of the application {application}" : "")
         + (selection.Prefix is [] ? "" : $". This applies only to keys that begin with {TransferReport.Quote(selection.Prefix)}");
 
     /// <summary>If an unfinished import went on after a copy of its source, it would apply changes that the keys have already.</summary>

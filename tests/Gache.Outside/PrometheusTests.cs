@@ -28,6 +28,12 @@ public sealed partial class PrometheusTests
         foreach (JsonElement target in targets)
         {
             string query = target.GetProperty("expr").GetString()!.Replace("$__rate_interval", "1m", StringComparison.Ordinal);
+            if (query.Contains("gache_app_", StringComparison.Ordinal))
+            {
+                await prometheus.QueryAsync(query); // it must be valid, but this shard has no applications
+                continue;
+            }
+
             JsonElement series = default;
             await Wait.UntilAsync($"there is an answer to {query}", async () =>
             {

@@ -62,7 +62,7 @@ public sealed partial class MetricsTests
         string[] served = [.. TypeLine().Matches(text).Select(match => match.Groups[1].Value).Where(name => name.StartsWith("gache_", StringComparison.Ordinal)).Distinct().Order(StringComparer.Ordinal)];
         string[] documented = [.. DocumentedName().Matches(page).Select(match => match.Groups[1].Value).Distinct().Order(StringComparer.Ordinal)];
 
-        Assert.Equal(served, documented);
+        Assert.Equal(served, documented.Where(name => !name.StartsWith("gache_app_", StringComparison.Ordinal))); // see LimitTests
         Assert.True(served.Length > 30, string.Join('\n', served));
     }
 

@@ -27,7 +27,9 @@ internal static class ImportCommand
         + "If the value of --as-of contains spaces, put it in quotes. Separate log positions with commas";
 
     private static readonly string[] OfKeys =
-        ["--prefix", "--db", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl", "--count-downtime", "--conflict-prefix"];
+    [
+        "--prefix", "--db", "--app", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl", "--count-downtime", "--conflict-prefix",
+    ];
 
     /// <summary>Creates the command with its options.</summary>
     public static Command Create(Terminal terminal, TimeProvider clock)

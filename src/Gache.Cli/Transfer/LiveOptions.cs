@@ -45,6 +45,8 @@ internal sealed class LiveOptions
 
         if (Array.Find([Follow, Mirror], parse.GetValue) is not { } chosen) return null;
         if (!hasServer) return $"{chosen.Name} needs a server: give --from redis://HOST:PORT";
+        if (chosen == Follow && given.Contains("--app"))
+            return "--follow suspends eviction and expiry dates in the whole cluster, so it cannot be combined with --app. Use --mirror";
         string[] excluded = chosen == Follow ? ["--allow-incomplete", "--overwrite", "--dry-run", "--verify"] : ["--allow-incomplete"];
         return given.Intersect(excluded).FirstOrDefault() is { } other ? $"{chosen.Name} and {other} cannot be combined" : null;
     }

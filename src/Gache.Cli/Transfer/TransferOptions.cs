@@ -16,6 +16,10 @@ internal sealed class TransferOptions
     private readonly ClusterOptions cluster = new();
     private readonly Option<string?> prefix = new("--prefix") { HelpName = "TEXT", Description = "only the keys with this prefix" };
     private readonly Option<int?> database = new("--db") { HelpName = "N", Description = "only the keys of this database [all]" };
+    private readonly Option<string?> application = new("--app")
+    {
+        HelpName = "NAME", Description = "the keys of this application, instead of the cluster's other keys",
+    };
     private readonly Option<bool> overwrite = new("--overwrite") { Description = "replace existing keys instead of skipping them" };
     private readonly Option<bool> dryRun = new("--dry-run")
     {
@@ -37,7 +41,7 @@ internal sealed class TransferOptions
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
     {
-        Option[] all = [prefix, database, overwrite, dryRun, verify, allowIncomplete, authority, certificate, privateKey];
+        Option[] all = [prefix, database, application, overwrite, dryRun, verify, allowIncomplete, authority, certificate, privateKey];
         foreach (Option option in all) command.Options.Add(option);
         cluster.AddTo(command);
     }
@@ -81,10 +85,11 @@ internal sealed class TransferOptions
             if (FindConflict(parse, url, writesFile) is { } conflict) throw new TransferException(conflict, ToolExitCode.Usage);
             RespEndpoint? redis = url?.ToEndpoint(parse.GetValue(authority), parse.GetValue(certificate), parse.GetValue(privateKey));
             byte[] start = Encoding.UTF8.GetBytes(parse.GetValue(prefix) ?? "");
-            var selection = new KeySelection(start, parse.GetValue(database) ?? url?.Database);
+            KeySelection selection = new(start, parse.GetValue(database) ?? url?.Database) { Application = parse.GetValue(application) };
+            RespEndpoint gache = RespEndpoint.OfGache(target.Addresses, target.Login) with { Application = selection.Application };
             var run = new TransferRun(mode, selection, parse.GetValue(overwrite), report, clock);
             await Task.Factory.StartNew(
-                () => transfer(run, RespEndpoint.OfGache(target.Addresses, target.Login), redis),
+                () => transfer(run, gache, redis),
                 CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
             if (report.IsEmpty && ValueCommand.HintAtStar(parse.GetValue(prefix) ?? "", "--prefix ") is { } hint)
                 report.Warn($"no key has this prefix; {hint}");

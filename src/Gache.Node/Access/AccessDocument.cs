@@ -177,6 +177,10 @@ internal sealed class AccessDocument
     public static AccessDocument? ReadUnsigned(ReadOnlyMemory<byte> bytes) =>
         Parse(bytes, key: null, out _, out bool isUnsigned) is { } read && isUnsigned ? read : null;
 
+    /// <summary>Returns the applications in a stored document. It checks no signature, so it must not decide about a login.</summary>
+    public static IReadOnlyCollection<Application> ApplicationsIn(ReadOnlyMemory<byte> bytes) =>
+        Parse(bytes, key: null, out _, out _)?.Applications ?? [];
+
     /// <summary>Returns true if a node that cannot use this document must admit nobody, in place of everybody.</summary>
     /// <remarks>It checks no signature. A document of a released version never closes, so that a cluster can give up its key.</remarks>
     public static bool Closes(ReadOnlyMemory<byte> bytes) => Parse(bytes, key: null, out _, out bool isUnsigned) is { } read

@@ -17,6 +17,9 @@ internal sealed class AccessRules
     /// <summary>Stands in place of a token's id for the password of an application.</summary>
     private const string Password = "application";
 
+    /// <summary>Stands in place of a password's hash for administrators who act as an application.</summary>
+    private const string Borrowed = "borrowed";
+
     /// <summary>The logins of all users. Two users may have the same password, so its hash cannot be the key.</summary>
     private readonly Dictionary<(string Name, string Id), (string Proof, Grant Grant)> logins = [];
 
@@ -60,13 +63,14 @@ internal sealed class AccessRules
 
         foreach (Application application in document.Applications)
         {
-            foreach (string hash in application.PasswordHashes)
+            foreach (string hash in application.IsRemoved ? [] : application.PasswordHashes.Append(Borrowed))
             {
                 (string, string) login = (Application.EntryOf(application.Id), hash);
                 Grant grant = before?.logins.GetValueOrDefault(login).Grant is { HasEnded: false } known
                     ? known
                     : new Grant(application.Name, Password, Application.Rights, ends: null, keeper) { Application = application.Id };
-                (rules.logins[login], rules.byHash[hash]) = ((hash, grant), grant);
+                rules.logins[login] = (hash, grant);
+                if (hash != Borrowed) rules.byHash[hash] = grant;
             }
         }
 
@@ -104,6 +108,10 @@ internal sealed class AccessRules
 
     /// <summary>Returns the rights of the user that a checked certificate names; null if no such user may log in.</summary>
     public Grant? FindUser(string name) => Find(name, Certificate);
+
+    /// <summary>Returns the rights of an application, or null. They end when its removal begins. This checks no login.</summary>
+    public Grant? FindApplication(string name) =>
+        Document.FindApplication(name) is { } known ? Find(Application.EntryOf(known.Id), Borrowed) : null;
 
     /// <summary>Returns the rights of a user that is on and has <c>nopass</c>, or null. They end with that rule.</summary>
     public Grant? FindWithoutPassword(string name) => Find(name, Passwords.NoPassword);

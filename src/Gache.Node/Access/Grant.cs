@@ -139,6 +139,9 @@ internal sealed class Grant
         ? !hasEnded && rules.AllowsChannel(channel) && !ReservedKeys.IsReserved(channel)
         : For(Rights.Read, channel) is not null;
 
+    /// <summary>Returns a grant with the present rights of this one. Nobody but the caller changes or ends it.</summary>
+    public Grant Copy() => new(Name, Token, User, Ends, keeper) { Application = Application };
+
     /// <summary>Replaces the user's rights. If they do not include all that the user had, the permits end.</summary>
     public void Change(AccessUser next)
     {

@@ -33,6 +33,7 @@ internal sealed class RedisLogin(
 
     private Grant? login;
     private Grant? accepted; // the result of the last login; for a password of the node it differs from `login`
+    private BorrowedLogin? borrowed;
     private int failures;
 
     // The user that the certificate names. The connection keeps this grant when it ends, and never becomes another user by that (P13).
@@ -104,6 +105,7 @@ internal sealed class RedisLogin(
 
         if (login is { } own)
         {
+            borrowed?.Check();
             grant = own.HasEnded ? logins.SuccessorOf(own) ?? own : own;
             return ErrorOf(grant);
         }
@@ -159,10 +161,40 @@ internal sealed class RedisLogin(
     }
 
     /// <summary>Takes a login that was checked already. It ends with its token or password.</summary>
-    public void LogInAs(Grant grant) => login = accepted = grant;
+    public void LogInAs(Grant grant)
+    {
+        EndLoan();
+        login = accepted = grant;
+    }
+
+    /// <summary>Lets an administrator go on as an application, until the next login. Returns the error, or null.</summary>
+    public string? Borrow(string application)
+    {
+        if (Identify(out Grant grant) is { } error) return error;
+        Permit own = grant.Present; // it ends if the rights shrink after the check
+        if (grant is not { Application: 0, User.MayDoAll: true } && !grant.IsOpen)
+            return "NOPERM only an administrator whom no rule restricts may act as an application";
+        if (logins?.Keeper.Rules?.FindApplication(application) is not { } wanted || grant.IsOpen)
+            return "ERR no application has this name (gache app list)";
+        var loan = new BorrowedLogin(own, wanted);
+        LogInAs(loan.Grant);
+        borrowed = loan;
+        return null;
+    }
+
+    /// <summary>Ends a login of <see cref="Borrow"/>. Call this when the connection ends.</summary>
+    public void EndLoan()
+    {
+        borrowed?.Dispose();
+        borrowed = null;
+    }
 
     /// <summary>Forgets the login.</summary>
-    public void LogOut() => login = accepted = null;
+    public void LogOut()
+    {
+        EndLoan();
+        login = accepted = null;
+    }
 
     /// <summary>Returns the permit for a command, or the error.</summary>
     public static Permit? Authorize(Grant grant, in Invocation invocation, KnownLevels levels, out RespError? error)

@@ -26,10 +26,11 @@ internal static class ClientCommand
         AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
         WaitsIf = static args =>
             args.Is(1, "LIST"u8) || (args.Is(1, "KILL"u8) && args.Count > 2) || (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4)
-            || args.Is(1, "TRACKING"u8),
+            || args.Is(1, "TRACKING"u8) || (args.Is(1, "APPLICATION"u8) && args.Count == 3),
         Later = static (session, args, reply) => args.Is(1, "LIST"u8) ? ListAsync(session, args, reply)
             : args.Is(1, "KILL"u8) ? KillAsync(session, args, reply)
             : args.Is(1, "UNBLOCK"u8) ? UnblockAsync(session, args, reply)
+            : args.Is(1, "APPLICATION"u8) ? BorrowAsync(session, args, reply)
             : TrackingCommands.SwitchAsync(session, args, reply),
     };
 
@@ -100,6 +101,17 @@ internal static class ClientCommand
     {
         session.Details.LastCommand = "CLIENT|INFO";
         reply.Bulk(session.Details.Describe() + "\n");
+    }
+
+    /// <summary>Only for the tool's <c>--app</c>. As with <c>AUTH</c>, no login changes inside a transaction.</summary>
+    private static Task BorrowAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        session.Login.Identify(out Grant administrator);
+        string? error = session.Queue is null ? session.Login.Borrow(args.Text(2)) : "ERR CLIENT APPLICATION is not supported inside MULTI";
+        if (error is null) session.LogOperation("CLIENT", $"APPLICATION {args.Text(2)}", administrator);
+        session.FollowLogin();
+        reply.OkOr(error);
+        return Task.CompletedTask;
     }
 
     private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)

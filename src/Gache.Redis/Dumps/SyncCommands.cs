@@ -3,6 +3,7 @@ using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Replication.Node;
+using Microsoft.Extensions.Logging;
 
 namespace Gache.Redis.Dumps;
 
@@ -20,7 +21,7 @@ internal enum SyncRequest
 }
 
 /// <summary>The commands with which <c>redis-cli --rdb</c> fetches a dump.</summary>
-internal static class SyncCommands
+internal static partial class SyncCommands
 {
     /// <summary>The most dumps that a node makes or sends at once (P10).</summary>
     public const int MostAtOnce = 2;
@@ -75,6 +76,7 @@ internal static class SyncCommands
         try
         {
             session.LogOperation("SYNC", "");
+            if (session.Host.Access?.Rules?.Document.Applications.Count > 0) LogLacksApplications(session.Host.Node.Log);
             session.Details.IsDumping = true;
             session.HasKilledItself = true; // the reader changes the session's database and its view of the cluster
             using var file = new DumpFile(session, own);
@@ -92,4 +94,8 @@ internal static class SyncCommands
             session.Host.Dumps.Release();
         }
     }
+
+    [LoggerMessage(EventId = 431, Level = LogLevel.Warning,
+        Message = "a dump for SYNC (redis-cli --rdb) omits the keys of applications. Use gache backup, or gache export --app NAME")]
+    private static partial void LogLacksApplications(ILogger log);
 }

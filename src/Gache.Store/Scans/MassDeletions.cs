@@ -11,6 +11,7 @@ public sealed class MassDeletions
     private const ulong PauseMilliseconds = 1_000;
 
     private const int MaxPrefixes = 64;
+    private const string ByPrefix = "a deletion by prefix";
 
     private readonly Dictionary<ulong, (int Slot, ulong Time)> lastSlices = []; // by the hash of the prefix, or of an index's name
 
@@ -29,14 +30,17 @@ public sealed class MassDeletions
         lastSlices[prefix] = (slice.From.Slot, time);
         if (continues) return null;
         int database = Databases.Of(slice.Prefix.Span);
-        return new MassDeletion("a deletion by prefix", database == Databases.None ? null : database);
+        return database == Databases.None ? new(ByPrefix, Database: null) : OfDatabases(ByPrefix, database, database);
     }
 
     private static MassDeletion FlushOf(EffectsEntry effects)
     {
         DatabaseFlush? flush = effects.TryReadEffect(out KeyEffect effect) ? DatabaseFlush.Parse(effect.Value) : null;
-        return new MassDeletion("a flush", flush?.First == flush?.Last ? flush?.First : null);
+        return OfDatabases("a flush", flush?.First ?? 0, flush?.Last);
     }
+
+    private static MassDeletion OfDatabases(string name, int first, int? last) =>
+        new(name, first == last ? Databases.NumberOf(first) : null, Databases.ApplicationOf(first));
 
     private MassDeletion? DropOf(EffectsEntry effects, ReadOnlySpan<byte> command)
     {
@@ -56,5 +60,6 @@ public sealed class MassDeletions
 
 /// <summary>A flush, a deletion by prefix, or the drop of an index with its documents.</summary>
 /// <param name="Name">Says which of them it is, such as "a flush".</param>
-/// <param name="Database">The database of its keys; null if they may be in several.</param>
-public readonly record struct MassDeletion(string Name, int? Database);
+/// <param name="Database">The number of the database of its keys; null if they may be in several.</param>
+/// <param name="Application">The id of their application, or 0.</param>
+public readonly record struct MassDeletion(string Name, int? Database, int Application = 0);

@@ -1,5 +1,6 @@
 using Gache.Commands.Indexes;
 using Gache.Commands.Scripts.Functions;
+using Gache.Node.Access;
 using Gache.Rdb;
 using Gache.Replication.Overflow;
 using Gache.Search;
@@ -23,12 +24,16 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
 
     private static readonly int FunctionsSlot = Slot.Of(ReservedKeys.Functions);
     private static readonly int IndexesSlot = Slot.Of(ReservedKeys.IndexCatalog);
+    private static readonly int AccessSlot = Slot.Of(ReservedKeys.Access);
 
     /// <summary>The code of the backup's libraries of functions. It is known after the last key.</summary>
     public List<byte[]> Libraries { get; } = [];
 
     /// <summary>The backup's search indexes and aliases. They are known after the last key.</summary>
     public Catalog Indexes { get; private set; } = Catalog.Empty;
+
+    /// <summary>The names of the backup's applications, if none was chosen. They are known after the last key.</summary>
+    public List<string> OtherApplications { get; } = [];
 
     /// <summary>Loads one slot after the other, and returns the store while it has that slot.</summary>
     /// <param name="backup">The backup, at its start.</param>
@@ -77,6 +82,9 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
         }
     }
 
+    private static IReadOnlyCollection<Application> ApplicationsIn(SlotKeys keys) =>
+        AccessDocument.ApplicationsIn(keys.Context.Stored.Find(ReservedKeys.Access.ToArray()).Value.ToArray());
+
     private static BackupFrameKind Next(BackupReader backup) => backup.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult();
 
     private BackupReader Open() => BackupReader.OpenAsync(open(), CancellationToken.None).GetAwaiter().GetResult();
@@ -86,8 +94,11 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
     {
         var wanted = SlotSet.Of(FunctionsSlot, FunctionsSlot);
         wanted.Add(IndexesSlot);
-        Func<ReadOnlySpan<byte>, bool> isChosen = key =>
-            (selection.Database ?? Databases.Of(key)) == Databases.Of(key) && Databases.NameOf(key).StartsWith(selection.Prefix);
+        wanted.Add(AccessSlot);
+        Func<ReadOnlySpan<byte>, bool> isChosen = key => Databases.NameOf(key).StartsWith(selection.Prefix)
+            && (selection.Application is null
+                ? (selection.Database ?? Databases.Of(key)) == Databases.Of(key)
+                : Databases.ApplicationOf(key) > 0);
         int[] copies = new int[Slot.Count];
         BackupReader backup = Open();
         for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)
@@ -101,18 +112,32 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
         return copies;
     }
 
+    /// <summary>Returns the id that an application had. One that was removed and added again has another id now.</summary>
+    private int FindApplication(string name, int[] copies)
+    {
+        int[] ofAccess = new int[Slot.Count];
+        ofAccess[AccessSlot] = copies[AccessSlot];
+        return LoadSlots(Open(), ofAccess, ScratchSpace.Temporary)
+            .SelectMany(static one => ApplicationsIn(new SlotKeys(one.Store, one.Slot, default)))
+            .FirstOrDefault(one => one.Name == name)?.Id
+            ?? throw new TransferException(
+                $"the backup has no application {name}. To move other keys into it, use gache export | gache import - --app {name}");
+    }
+
     private IEnumerable<SourceKey> ReadSlots(KeySelection selection)
     {
         int[] copies = CountCopies(selection);
+        int application = selection.Application is { } name ? FindApplication(name, copies) : 0;
         BackupReader backup = Open();
         foreach ((KeyValueStore store, int slot) in LoadSlots(backup, copies, ScratchSpace.Temporary))
         {
             var now = new Moment(0, (ulong)(countsDowntime ? backup.Begun : clock.GetUtcNow()).ToUnixTimeMilliseconds());
             var keys = new SlotKeys(store, slot, now);
-            if (slot == FunctionsSlot) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
+            if (slot == AccessSlot && application == 0) OtherApplications.AddRange(ApplicationsIn(keys).Select(static one => one.Name));
+            if (slot == FunctionsSlot && application == 0) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
             if (slot == IndexesSlot)
                 Indexes = StoredCatalog.Empty.UpdatedTo(keys.Context.Stored.Find(ReservedKeys.IndexCatalog.ToArray()).Value).Catalog;
-            foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection))
+            foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection, application))
                 yield return RdbItems.ToKey(key) with { IsExpiryAssumed = !countsDowntime && expiry != ExpiryKind.AtDate };
         }
     }

@@ -20,6 +20,9 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     public const string DowntimeNeedsBackup = "--count-downtime applies only to a gache backup. Keys from other sources always "
         + "keep their expiry dates";
 
+    /// <summary>The warning for a source with functions.</summary>
+    public const string NoFunctionsWithApp = "the source's functions are not imported, because applications have none";
+
     private const string Name = "the RDB file";
 
     /// <summary><c>redis-cli --rdb -</c> leaves the server's mark of so many hexadecimal digits behind the end.</summary>
@@ -111,6 +114,8 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
         var keys = new BackupKeys(() => Rewind(copy), clock, CountsDowntime);
         foreach (SourceKey key in keys.Read(selection)) yield return Comparable(key);
         Indexes = keys.Indexes;
+        if (keys.OtherApplications is [_, ..] others)
+            report.Warn($"the backup's applications are left out: {string.Join(", ", others)}. Import each with --app NAME");
         TakeLibraries(keys.Libraries, selection);
     }
 
@@ -146,7 +151,8 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
 
     private void TakeLibraries(List<byte[]> libraries, KeySelection selection)
     {
-        if (selection is { Prefix: [], Database: null }) Libraries = libraries;
+        if (selection.HasFunctions) Libraries = libraries;
+        else if (libraries.Count > 0 && selection.Application is not null) report.Warn(NoFunctionsWithApp);
         else if (libraries.Count > 0)
             report.Warn("the source's functions are not imported, because --prefix or --db limits the import to some keys");
     }

@@ -32,11 +32,14 @@ internal sealed class SlotKeys
     public CommandContext Context { get; }
 
     /// <summary>Returns the chosen keys. Read the items of each before the next.</summary>
-    public IEnumerable<(RdbKey Key, ExpiryKind Expiry)> Read(KeySelection selection)
+    /// <param name="selection">The keys.</param>
+    /// <param name="application">The id of their application in the store, or 0.</param>
+    public IEnumerable<(RdbKey Key, ExpiryKind Expiry)> Read(KeySelection selection, int application = 0)
     {
-        for (int database = 0; database < Databases.Count; database++)
+        for (int number = 0; number < Databases.Count; number++)
         {
-            if ((selection.Database ?? database) != database || store.KeyCountOf(slot, database) == 0) continue;
+            int database = Databases.Of(application, number);
+            if ((selection.Database ?? number) != number || store.KeyCountOf(slot, database) == 0) continue;
             Context.Keys = Context.Keys.In(database);
             foreach (byte[] name in NamesIn(database, selection.Prefix))
             {
@@ -46,7 +49,7 @@ internal sealed class SlotKeys
 
                 // A single value is copied in pieces, so it must stay in memory until its end.
                 if (hasItems) value = value with { Items = Trimming(value.Items) };
-                yield return (new RdbKey(database, name, DumpedValue.DateOf(expiry, Context.Keys.Date), value), expiry.Kind);
+                yield return (new RdbKey(number, name, DumpedValue.DateOf(expiry, Context.Keys.Date), value), expiry.Kind);
                 store.TrimColdValues();
             }
         }

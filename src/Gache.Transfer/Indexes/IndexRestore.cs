@@ -20,7 +20,7 @@ internal sealed class IndexRestore(RespSession target, KeySelection selection, T
     /// <summary>Restores or compares the definitions.</summary>
     public void Run(Catalog catalog)
     {
-        if (catalog.Indexes.Count == 0 || selection.Database is not (null or 0)) return;
+        if (catalog.Indexes.Count == 0 || !selection.MayHaveIndexes) return;
         if (server.List(report) is not { } present)
         {
             report.Warn($"the search indexes of the backup are not imported: {server.Ask("FT._LIST").Error}");

@@ -5,6 +5,15 @@ namespace Gache.Transfer.Model;
 /// <param name="Database">Their database; null for all.</param>
 internal sealed record KeySelection(byte[] Prefix, int? Database)
 {
+    /// <summary>The application that has them in gache and in its backups; null for none.</summary>
+    public string? Application { get; init; }
+
+    /// <summary>True if functions go with the keys. Applications have none.</summary>
+    public bool HasFunctions => this is { Prefix: [], Database: null, Application: null };
+
+    /// <summary>True if some of the keys may be in a search index.</summary>
+    public bool MayHaveIndexes => this is { Database: null or 0, Application: null };
+
     /// <summary>Returns true if a key is one of them.</summary>
     public bool Has(SourceKey key) => (Database ?? key.Database) == key.Database && HasPrefix(key.Name);
 

@@ -21,6 +21,9 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
     /// <summary>The arguments of <c>AUTH</c>; none if the command is not needed.</summary>
     public IReadOnlyList<byte[]> Credentials { get; init; } = [];
 
+    /// <summary>The application of gache as which an administrator goes on after the login; null for none.</summary>
+    public string? Application { get; init; }
+
     /// <summary>Speaks TLS on a connection to a host; null for clear text.</summary>
     public Func<Stream, string, CancellationToken, Task<Stream>>? Secure { get; init; }
 
@@ -57,9 +60,10 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
         try
         {
             RespValue reply = Credentials.Count == 0 ? link.Ask("PING") : link.Ask(["AUTH", .. Credentials]);
-            if (reply.Error is not { } error) return link;
+            if (reply.Error is not { } error) return Application is null ? link : Borrow(link, Application);
             if (RespErrors.IsTransient(error)) throw new IOException(error);
-            if (Credentials.Count == 0 && error.Contains("'ping'", StringComparison.Ordinal)) return link; // a user without this right
+            bool mayNotPing = Credentials.Count == 0 && error.Contains("'ping'", StringComparison.Ordinal);
+            if (mayNotPing && Application is null) return link;
 
             // A server without AUTH repeats the arguments in its error.
             if (RespErrors.KindOf(error) == ErrorKind.UnknownCommand && Credentials.Count > 0)
@@ -72,6 +76,13 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
             throw;
         }
     }
+
+    private RespLink Borrow(RespLink link, string application) => link.Ask("CLIENT", "APPLICATION", application).Error switch
+    {
+        null => link,
+        var error when RespErrors.IsTransient(error) => throw new IOException(error),
+        var error => throw new TransferException($"{Name} refuses --app {application}: {error}"),
+    };
 
     private async Task<Stream> ConnectAsync(HostPort address)
     {

@@ -42,6 +42,9 @@ internal sealed class RespSession : IDisposable
     /// <summary>True if the server is gache. Its cursors stay valid at every node.</summary>
     public bool IsGache { get; private set; }
 
+    /// <summary>True if the server is gache, and has applications that the login does not reach.</summary>
+    public bool HidesApplications { get; private set; }
+
     /// <summary>The mode that the server has named.</summary>
     public ServerMode Mode { get; private set; }
 
@@ -161,6 +164,7 @@ internal sealed class RespSession : IDisposable
             RespLink link = LinkTo(address);
             string about = link.Ask("INFO", "server").Text;
             IsGache = about.Contains("gache_version:", StringComparison.Ordinal);
+            HidesApplications = about.Contains("gache_applications:", StringComparison.Ordinal);
 
             // A user may lack the right to INFO, but not that to HELLO.
             if (!about.Contains("_mode:", StringComparison.Ordinal)) about = $"_mode:{link.Ask("HELLO", 2)["mode"].Text}";

@@ -40,6 +40,9 @@ internal sealed class ApplicationCluster : IAsyncDisposable
         return output.ToString();
     }
 
+    /// <summary>Returns the path of a file that is deleted with the nodes.</summary>
+    public string PathOf(string name) => $"{Nodes.FolderOf(0)}.{name}";
+
     /// <summary>Adds an application, and returns its password.</summary>
     public async Task<string> AddAsync(string name, string options = "{}") =>
         (await AskAsync(HttpMethod.Put, $"/apps/{name}", options)).Json.GetProperty("password").GetString()!;

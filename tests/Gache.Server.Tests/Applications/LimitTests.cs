@@ -100,7 +100,13 @@ public sealed class LimitTests
         await Polling.UntilAsync(async () =>
             Regex.IsMatch(await cluster.GetTextAsync(0, "/metrics"), """gache_app_connections\{[^}]*app="shop"[^}]*\} 1\b"""));
         await cluster.LogInAsync(0, password);
-        Assert.Matches("""gache_app_refusals_total\{[^}]*app="shop"[^}]*\} 1\b""", await cluster.GetTextAsync(0, "/metrics"));
+        string served = await cluster.GetTextAsync(0, "/metrics");
+        Assert.Matches("""gache_app_refusals_total\{[^}]*app="shop"[^}]*\} 1\b""", served);
+        string manual = await File.ReadAllTextAsync(SourceFiles.PathOf("docs/observing.md"), TestContext.Current.CancellationToken);
+        Assert.Equal(NamesIn(manual), NamesIn(served));
+
+        static IEnumerable<string> NamesIn(string text) =>
+            Regex.Matches(text, "gache_app_[a-z_]+").Select(static one => one.Value).Distinct().Order(StringComparer.Ordinal);
     }
 
     [Theory]

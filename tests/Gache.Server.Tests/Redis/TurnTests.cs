@@ -115,8 +115,13 @@ public sealed class TurnTests
         var silence = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Second.WriteGate = silence.Task;
         RespClient[] held = await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => node.ConnectAsync()));
-        Task<string[]>[] replies = [.. held.Select(static client => client.AskLinesAsync("INCR b", "INCR a"))];
-        await UntilAsync(() => node.Second.Waiting == 2 && node.First.Writes == held.Length);
+        List<Task<string[]>> replies = [];
+        foreach (RespClient client in held) // one at a time, because writes that arrive together share an entry
+        {
+            replies.Add(client.AskLinesAsync("INCR b", "INCR a"));
+            await UntilAsync(() => node.First.Writes == replies.Count && node.Second.Waiting == Math.Min(2, replies.Count));
+        }
+
         using RespClient other = await node.ConnectAsync();
         Assert.Equal($":{held.Length + 1}", await other.AskLineAsync("INCR b"));
         Assert.Equal(2, node.Second.Waiting);

@@ -174,7 +174,8 @@ internal sealed class AppCommand
         while (reply.Status == (int)HttpStatusCode.Accepted);
 
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, $"{reply.Words}. Repeat the command to finish the removal");
-        string restorePoint = app.Removing ? "" : $" The last restore point with its keys is {before}, by this machine's clock";
+        string restorePoint = app.Removing ? "" : $" The last restore point with its keys is {before}, by this machine's clock. "
+            + $"To get them back, add it again, and run gache import --as-of {before} --app {wanted}";
         await terminal.Errors.WriteLineAsync($"{wanted} is removed.{restorePoint}").ConfigureAwait(false);
         return ToolExitCode.Done;
     }

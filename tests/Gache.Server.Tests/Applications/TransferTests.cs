@@ -1,0 +1,98 @@
+using System.Text.RegularExpressions;
+using Gache.EndToEnd.Harness;
+using Xunit;
+using static Gache.Server.Tests.Applications.ApplicationCluster;
+
+namespace Gache.Server.Tests.Applications;
+
+/// <summary>Checks <c>--app</c> of <c>gache import</c> and <c>gache export</c>.</summary>
+public sealed class TransferTests
+{
+    private const string Fill = "MSET a shop b shop => OK\nSELECT 3 => OK\nRPUSH q 1 2 => :2\nSELECT 0 => OK";
+    private const string Check = "MGET a b => [\"shop\" \"shop\"]\nDBSIZE => :2\nSELECT 3 => OK\nLLEN q => :2\nSELECT 0 => OK";
+
+    [Theory]
+    [InlineData("rdb")]
+    [InlineData("jsonl")]
+    public async Task An_export_has_one_application_or_none_and_an_import_fills_only_the_named_one(string format)
+    {
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        (RespClient shop, RespClient blog, RespClient root) =
+            (await AddAsync(cluster, "shop"), await AddAsync(cluster, "blog"), await cluster.LogInAsync(0, "root"));
+        await PlayAsync(shop, Fill);
+        await PlayAsync(root, "SET a root => OK");
+        string file = cluster.PathOf(format), ordinary = cluster.PathOf("ordinary");
+        Assert.DoesNotContain("warning", await cluster.TypeAsync($"export {file} --app shop"), StringComparison.Ordinal);
+        Assert.DoesNotContain("warning", await cluster.TypeAsync($"import {file} --app blog"), StringComparison.Ordinal);
+        await cluster.TypeAsync($"import {file} --app blog --verify");
+        await PlayAsync(blog, Check);
+        await PlayAsync(root, "MGET a b => [\"root\" nil]");
+
+        Assert.Contains("with --app NAME", await cluster.TypeAsync($"export {ordinary}"), StringComparison.Ordinal);
+        Assert.Single(await File.ReadAllLinesAsync(ordinary, TestContext.Current.CancellationToken));
+        Assert.Contains("no application", await cluster.TypeAsync($"import {file} --app shoe", exitCode: 1), StringComparison.Ordinal);
+        await cluster.TypeAsync("import --from redis://127.0.0.1:1 --follow --app shop", exitCode: 64);
+    }
+
+    [Fact]
+    public async Task A_flush_and_a_removal_are_undone_for_one_application()
+    {
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        (RespClient shop, RespClient blog, RespClient root) =
+            (await AddAsync(cluster, "shop"), await AddAsync(cluster, "blog"), await cluster.LogInAsync(0, "root"));
+        await PlayAsync(shop, Fill);
+        foreach (RespClient other in (RespClient[])[blog, root]) await PlayAsync(other, "SET c other => OK");
+        string backup = cluster.PathOf("gache");
+        await cluster.TypeAsync($"backup {backup}");
+        foreach (RespClient other in (RespClient[])[blog, root]) await PlayAsync(other, "DEL c => :1");
+        await PlayAsync(shop, "FLUSHALL => OK");
+        await cluster.TypeAsync($"import {backup} --app shop");
+        await PlayAsync(shop, Check);
+        foreach (RespClient other in (RespClient[])[blog, root]) await PlayAsync(other, "DBSIZE => :0");
+
+        await Task.Delay(TimeSpan.FromSeconds(1.5), TestContext.Current.CancellationToken); // a restore point has whole seconds
+        string undo = Regex.Match(await cluster.TypeAsync("app remove shop --yes"), "gache (import .* shop)").Groups[1].Value;
+        shop = await AddAsync(cluster, "shop");
+        await cluster.TypeAsync(undo);
+        await PlayAsync(shop, Check);
+
+        await AddAsync(cluster, "later");
+        Assert.Contains("has no application", await cluster.TypeAsync($"import {backup} --app later", 1), StringComparison.Ordinal);
+        Assert.Contains("left out: shop, blog", await cluster.TypeAsync($"import {backup}"), StringComparison.Ordinal);
+        await PlayAsync(root, "DBSIZE => :1");
+        await PlayAsync(blog, "DBSIZE => :0");
+    }
+
+    [Fact]
+    public async Task Only_an_administrator_acts_as_an_application_and_only_while_both_exist()
+    {
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        (RespClient shop, RespClient blog, RespClient root) =
+            (await AddAsync(cluster, "shop"), await AddAsync(cluster, "blog"), await cluster.LogInAsync(0, "root"));
+        await PlayAsync(shop, "SET a shop => OK");
+        await PlayAsync(blog, "CLIENT APPLICATION shop => -\nGET a => nil\nAUTH shop borrowed => -WRONGPASS\nAUTH borrowed => -WRONGPASS");
+        await PlayAsync(root, """
+            ACL SETUSER admin on >secret ~* &* +@all => OK
+            ACL SETUSER writer on >secret ~* &* +@all -flushall => OK
+            MULTI => OK
+            CLIENT APPLICATION shop => QUEUED
+            GET a => QUEUED
+            EXEC => [-ERR
+            GET a => nil
+            """);
+        await PlayAsync(await cluster.LogInAsync(0, "writer secret"), "CLIENT APPLICATION shop => -NOPERM\nGET a => nil");
+
+        RespClient admin = await cluster.LogInAsync(0, "admin secret");
+        await PlayAsync(admin, "CLIENT APPLICATION shop => OK\nGET a => \"shop\"\nCLIENT APPLICATION blog => -\nACL LIST => -NOPERM");
+        await PlayAsync(admin, "AUTH admin secret => OK\nGET a => nil\nCLIENT APPLICATION shop => OK");
+        await PlayAsync(root, "ACL SETUSER admin -flushall => OK");
+        Assert.True(await admin.IsClosedAsync());
+
+        await PlayAsync(root, "CLIENT APPLICATION shop => OK");
+        await cluster.TypeAsync("app remove shop --yes");
+        Assert.True(await root.IsClosedAsync());
+    }
+
+    private static async Task<RespClient> AddAsync(ApplicationCluster cluster, string name) =>
+        await cluster.LogInAsync(1, new Uri((await cluster.TypeAsync($"app add {name}")).Split('\n')[0]).UserInfo.Split(':')[1]);
+}
