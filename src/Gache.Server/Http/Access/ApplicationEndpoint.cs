@@ -48,7 +48,9 @@ internal sealed class ApplicationEndpoint(NodeParts node)
     private async Task ListAsync(HttpContext context)
     {
         IReadOnlyCollection<Application> all = node.Access?.Rules?.Document.Applications ?? [];
-        IReadOnlyDictionary<int, ApplicationFigures> usage = await node.Usage.OfClusterAsync().ConfigureAwait(false);
+        IReadOnlyDictionary<int, ApplicationFigures> usage = all.Count > 0
+            ? await node.Usage.OfClusterAsync().ConfigureAwait(false)
+            : new Dictionary<int, ApplicationFigures>();
         await Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
         {
             json.WriteStartObject();
