@@ -13,6 +13,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 
@@ -33,6 +34,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     private int writeCount;
     private RedisCommand? only; // the row of all commands, if they have the same name
     private ReadLevel level;
+    private int database;
 
     /// <summary>The number of commands that were taken.</summary>
     public int Count => reads.Count + writeCount;
@@ -54,7 +56,8 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     /// <summary>Counts a session's commands up to the next one that is not on keys. Returns 0 unless all may take the shortcut.</summary>
     public int CountCandidates(RedisSession session, RedisCommand first)
     {
-        if (session is not { Queue: null, Database: 0, OnlyReceives: false, IsEnding: false, IsTracking: false }) return 0;
+        if (session is not { Queue: null, OnlyReceives: false, IsEnding: false, IsTracking: false }) return 0;
+        if ((database = session.Database) != 0 && first.IsWrite) return 0; // no quota counts a plain write
         if (host.Shard is not { } own) return 0;
         if (host.Router.LevelHere(own, onlyReads: !first.IsWrite, session.LevelOfReads(own)) is not { } ofReads) return 0;
         if (ofReads == ReadLevel.LinearizableAtAnyMember && session.MayUseAnyLease) ofReads = ReadLevel.LeasedAtAnyMember;
@@ -94,7 +97,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     }
 
     /// <summary>Returns a candidate with its row.</summary>
-    public Invocation InvocationOf(in RespArgs args) => new(RowOf(args), args);
+    public Invocation InvocationOf(in RespArgs args) => new(RowOf(args), args) { Database = database };
 
     /// <summary>Executes the commands. Then call <see cref="Reply"/> if all <see cref="HasGoneWell"/>, or <see cref="End"/>.</summary>
     /// <param name="copies">Grows with the values that the replica copies.</param>
@@ -174,8 +177,8 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
 
     private bool TryAdd(in Invocation command)
     {
-        ReadOnlyMemory<byte> key = command.Args[1];
-        if (key.IsEmpty) return false; // the store has another key for it
+        if (command.Args[1].IsEmpty) return false; // the store has another key for it
+        ReadOnlyMemory<byte> key = Databases.KeyOf(database, command.Args[1]);
         if (command.Row.NeedsJson && !(host.HasJson && Own.Status.FeatureLevel >= FeatureLevels.Eighth)) return false;
         if (ReadsDocuments && !GetCommands.AsksForRoot(command.Args)) return false;
         int slot = Slot.Of(key.Span);
