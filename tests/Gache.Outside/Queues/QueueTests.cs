@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside.Queues;
@@ -22,6 +23,23 @@ public sealed class QueueTests
         await using Shard shard = await Shard.StartAsync(3, "--profile", "redis", "--request-timeout", "30s");
 
         AssertNoneLost(await QueueTrial.WithDefaults(jobs: 300, kills: 1).RunAsync(shard));
+    }
+
+    /// <summary>Both copies use the same names. A job that went to the other's worker would be missing in its own journal.</summary>
+    [Fact]
+    public async Task Two_applications_run_the_same_queues_while_the_leader_is_killed()
+    {
+        await using Shard shard = await Shard.StartWithPasswordAsync("root", "--request-timeout", "30s");
+        string[] passwords = [await AddAsync("shop"), await AddAsync("blog")];
+
+        AssertNoneLost(await QueueTrial.WithDefaults(jobs: 100, kills: 1).RunAsync(shard, passwords));
+
+        async Task<string> AddAsync(string name)
+        {
+            byte[] options = [.. """{"memoryBytes":67108864}"""u8];
+            Answer added = await shard.Client.SendAsync(HttpMethod.Put, $"{shard.First.Url}/apps/{name}", options);
+            return JsonElement.Parse(added.Text).GetProperty("password").GetString()!;
+        }
     }
 
     private static void AssertNoneLost(QueueResult[] results)

@@ -29,16 +29,24 @@ internal sealed record QueueTrial(int Jobs, int Kills)
     /// <summary>A queue that does no job for so long has lost the rest.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
+    private static int PauseMilliseconds => Variable("GACHE_QUEUE_PAUSE_MS") ?? 10;
+
     /// <summary>Returns a trial of this size, unless variables set another one.</summary>
     public static QueueTrial WithDefaults(int jobs, int kills) =>
         new(Variable("GACHE_QUEUE_JOBS") ?? jobs, Variable("GACHE_QUEUE_KILLS") ?? kills);
 
     /// <summary>Runs the trial at a follower. Each failover kills the leader, waits for the next one, and restarts it.</summary>
-    public async Task<QueueResult[]> RunAsync(Shard shard)
+    /// <param name="shard">The nodes.</param>
+    /// <param name="passwords">Each runs its own copy of all queues. An empty one stands for no login.</param>
+    public async Task<QueueResult[]> RunAsync(Shard shard, string[]? passwords = null)
     {
         Node first = await shard.LeaderAsync();
         Node follower = shard.Nodes.First(node => node != first);
-        return await RunAsync([follower.Api], async () =>
+        List<RunningQueue> queues = [];
+        foreach (string password in passwords ?? [""])
+            queues.AddRange(await RunningQueue.StartAllAsync([follower.Api], PauseMilliseconds, password));
+
+        return await RunAsync(queues.ToArray(), async () =>
         {
             Node leader = await shard.LeaderAsync();
             if (leader == follower) await shard.TransferToAsync(leader = first);
@@ -51,7 +59,7 @@ internal sealed record QueueTrial(int Jobs, int Kills)
 
     /// <summary>Runs the trial at one server.</summary>
     public async Task<QueueResult[]> RunAsync(IEnumerable<string> addresses, Func<Task> failOver) =>
-        await RunAsync(await RunningQueue.StartAllAsync(addresses, Variable("GACHE_QUEUE_PAUSE_MS") ?? 10), failOver);
+        await RunAsync(await RunningQueue.StartAllAsync(addresses, PauseMilliseconds), failOver);
 
     /// <summary>Runs the trial with queues that are started already, and ends their processes.</summary>
     public async Task<QueueResult[]> RunAsync(RunningQueue[] queues, Func<Task> failOver)
