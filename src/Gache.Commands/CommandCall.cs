@@ -109,8 +109,11 @@ public sealed class CommandCall
     /// <summary>The size of the call in bytes.</summary>
     public int Bytes { get => field + (Options.Rights?.Bytes ?? 0); private init; }
 
-    /// <summary>How long the call has held its shard, in its longest try. The wait for disks and other nodes does not count.</summary>
+    /// <summary>How long the call has run, in its longest try. The wait for disks and other nodes does not count.</summary>
     public long RunMicroseconds { get; set; }
+
+    /// <summary>True if the call was a long read at a follower, so that its run time has held no other client.</summary>
+    public bool HasRunAtFollower { get; set; }
 
     /// <summary>The address of the client of a long request, for the log; null if it is not known.</summary>
     public string? Client { get; set; }

@@ -291,8 +291,9 @@ internal sealed class RedisHost : IDisposable
         if (node.Top.Sample is { } sample && Sentinel is null)
             RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
 
-        // A search runs beside the shard, and holds no other client (P18).
-        if (session.RunMicroseconds >= SlowClientAlarm.LeastMicroseconds && command is { Group: not CommandGroup.Search })
+        // Searches and long reads run beside the shard, and hold no other client (P18, P20).
+        bool hasHeldShard = session is { RunMicroseconds: >= SlowClientAlarm.LeastMicroseconds, HasRunAtFollower: false };
+        if (hasHeldShard && command is { Group: not CommandGroup.Search })
             node.SlowClients.Count(session.Details.Host, session.Login.User, session.Details.Name, command.Name, session.RunMicroseconds);
 
         bool isSlow = Timer.IsSlow(microseconds);

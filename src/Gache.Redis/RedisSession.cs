@@ -126,6 +126,9 @@ internal sealed class RedisSession : IDisposable
     /// <summary>The run time of the command that is about to end, for the slow log. Plain commands are not measured.</summary>
     public long RunMicroseconds { get; set; }
 
+    /// <summary>True if that command was a long read at a follower.</summary>
+    public bool HasRunAtFollower { get; set; }
+
     /// <summary>True if the last command was refused for now, or if its outcome is unknown.</summary>
     public bool IsStalled { get; private set; }
 
@@ -240,7 +243,7 @@ internal sealed class RedisSession : IDisposable
         Usage?.CountCall(RunMicroseconds, isRefused: outcome.Error is { Code: "OOM" or "NOPERM" });
         host.Ended(this, command, args, outcome, microseconds);
         Ended?.Invoke(outcome.Kind);
-        RunMicroseconds = 0;
+        (RunMicroseconds, HasRunAtFollower) = (0, false);
     }
 
     /// <summary>Gives a command to MONITOR. Logins lose their arguments, and commands for operators are left out.</summary>
@@ -351,7 +354,7 @@ internal sealed class RedisSession : IDisposable
         else await RunAsync(own, operation).ConfigureAwait(false);
         if (!operation.IsDone) operation.FailAsLate();
         Written.Add(operation);
-        RunMicroseconds += call.RunMicroseconds;
+        (RunMicroseconds, HasRunAtFollower) = (RunMicroseconds + call.RunMicroseconds, call.HasRunAtFollower);
         return operation;
     }
 

@@ -141,7 +141,8 @@ internal sealed class LeaderAttempt(
                     .ConfigureAwait(false) ?? NeedsLeader).ConfigureAwait(false);
         }
 
-        if (end.Kind != ShardResultKind.MustRunLong) return end;
+        call.HasRunAtFollower = end.Kind != ShardResultKind.MustRunLong;
+        if (call.HasRunAtFollower) return end;
         end = await InLongTurnAsync(isWrite: true, () => AskLongAsync(operation, peer, CallKind.LongCommands, gone)).ConfigureAwait(false);
         if (end.Kind == ShardResultKind.Replied) reads?.Note(call, end.HasChanged);
         return end;

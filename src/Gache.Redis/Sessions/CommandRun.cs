@@ -374,6 +374,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     {
         (RedisCommand? command, CommandOperation? operation, _) = NextCommand;
         session.RunMicroseconds = operation?.Call?.RunMicroseconds ?? 0;
+        session.HasRunAtFollower = operation?.Call is { HasRunAtFollower: true };
         session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
         bool mayBreakWatch = operation is { Result.HasWatchedChanged: true } || outcome.Kind == CommandOutcomeKind.Unknown;
         if (mayBreakWatch && operation is { Call.Watched.Count: > 0 }) session.Watch.Break();
