@@ -21,6 +21,9 @@ public sealed record PlainWrite(EncodePlain Encode, ReplyToPlain Reply);
 /// <param name="Date">The present date, if a date of expiry must become a time to live, as below feature level 3; else 0.</param>
 public readonly record struct PlainOptions(int MaxValueBytes, ulong Date = 0)
 {
+    /// <summary>The prefix of the key's database; empty for database 0.</summary>
+    public ReadOnlyMemory<byte> Prefix { get; init; }
+
     /// <summary>Returns the time to live for an expiry, 0 if it is over, or null if it needs the command's function.</summary>
     internal ulong? TtlOf(Expiry expiry) =>
         (expiry.Kind != ExpiryKind.AtDate || Date != 0) && expiry.RemainingAt(Date) is { } ttl && ttl <= WriteOptions.MaxTtlMilliseconds
@@ -31,8 +34,9 @@ public readonly record struct PlainOptions(int MaxValueBytes, ulong Date = 0)
     internal byte[]? Encode(CommandKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value = default, WriteOptions? options = null)
     {
         if (value.Length > MaxValueBytes) return null;
-        var command = new CommandDraft(kind, key.Length, value.Length, options);
-        key.CopyTo(command.Key);
+        var command = new CommandDraft(kind, Prefix.Length + key.Length, value.Length, options);
+        Prefix.Span.CopyTo(command.Key);
+        key.CopyTo(command.Key[Prefix.Length..]);
         value.CopyTo(command.Value.Span);
         return command.Bytes;
     }

@@ -29,6 +29,9 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
 {
     private const int ReplyHeadBytes = 32;
 
+    /// <summary>More than a shard writes until its status shows it. Nearer to a quota, only a rehearsal counts exactly enough.</summary>
+    private const long QuotaMarginBytes = 128L << 20;
+
     private readonly KeyReads reads = new() { IsRetried = true, MostKeptKeys = keptCommands };
     private Write[] writes = [];
     private int writeCount;
@@ -57,8 +60,8 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     public int CountCandidates(RedisSession session, RedisCommand first)
     {
         if (session is not { Queue: null, OnlyReceives: false, IsEnding: false, IsTracking: false }) return 0;
-        if ((database = session.Database) != 0 && first.IsWrite) return 0; // no quota counts a plain write
         if (host.Shard is not { } own) return 0;
+        if ((database = session.Database) != 0 && first.IsWrite && !TakesPlainWrites(own.Status)) return 0;
         if (host.Router.LevelHere(own, onlyReads: !first.IsWrite, session.LevelOfReads(own)) is not { } ofReads) return 0;
         if (ofReads == ReadLevel.LinearizableAtAnyMember && session.MayUseAnyLease) ofReads = ReadLevel.LeasedAtAnyMember;
         (Own, level, only, HasWrites) = (own, ofReads, first, first.IsWrite);
@@ -172,8 +175,17 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
 
     private RedisCommand RowOf(in RespArgs args) => only ?? host.Rows.Find(args.Span(0))!;
 
+    /// <summary>Returns true if a database above 0 may get plain writes. Released versions never send it any.</summary>
+    private bool TakesPlainWrites(ReplicaStatus status)
+    {
+        int application = Databases.ApplicationOf(database);
+        long quota = application == 0 ? 0 : host.FindApplication(application)?.Options.MaxBytes ?? 0;
+        long used = quota == 0 ? 0 : status.Applications.GetValueOrDefault(application)?.Bytes ?? 0;
+        return status.FeatureLevel >= FeatureLevels.Tenth && (quota == 0 || used + QuotaMarginBytes <= quota);
+    }
+
     /// <summary>Such a write needs the mark of its connection, which only a rehearsal gets.</summary>
-    private bool MayPutJobBack(in Invocation command) => HasWrites && host.Live.Values.Overflow?.Contains(command.Args.Span(1)) is true;
+    private bool MayPutJobBack(in Invocation command) => HasWrites && host.Live.Values.Overflow?.Contains(command.KeyAt(1).Span) is true;
 
     private bool TryAdd(in Invocation command)
     {
@@ -191,7 +203,8 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
 
         if (host.Router.Cluster is not null && host.Router.RouteOf(slot).Kind != RouteKind.Here) return false;
         if (Own.ItemWaits?.AreIn(slot) is true) return false; // only a rehearsal finds the items that are due to blocked clients
-        if (plain.Encode(command.Args, new PlainOptions(host.Settings.MaxValueBytes)) is not { } encoded) return false;
+        var options = new PlainOptions(host.Settings.MaxValueBytes) { Prefix = key[..^command.Args[1].Length] };
+        if (plain.Encode(command.Args, options) is not { } encoded) return false;
         if (writeCount == writes.Length) Array.Resize(ref writes, Math.Max(16, 2 * writeCount));
         writes[writeCount++].Command = encoded;
         return true;

@@ -50,6 +50,17 @@ public sealed class LimitTests
         await PlayAsync(producer, "SET {b}more v => -OOM\nFLUSHDB => OK\nSET {b}more v => OK");
     }
 
+    [Fact]
+    public async Task A_pipeline_of_plain_writes_stops_at_the_quota()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", $$"""{"memoryBytes":{{QuotaBytes}}}"""));
+
+        string[] replies = await shop.AskLinesAsync([.. Enumerable.Range(0, 1_000).Select(static i => $"SET {{b}}{i} {Job}")]);
+
+        Assert.InRange(replies.Count(static reply => reply == "OK"), QuotaBytes / Job.Length * 9 / 10, QuotaBytes / Job.Length + 1);
+    }
+
     [Theory]
     [InlineData("cache:", "noeviction")]
     [InlineData("volatile-lru", "volatile-lru")]
