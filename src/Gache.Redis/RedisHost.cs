@@ -270,6 +270,9 @@ internal sealed class RedisHost : IDisposable
     /// <summary>The number of connections whose command waits for items.</summary>
     public int BlockedClients => Sessions.Count(static one => one.Value.Blocked is not null);
 
+    /// <summary>Says that an application is at its <see cref="MaxConnectionsOf"/>.</summary>
+    public static string TooManyConnections => "the application has too many connections to this node (gache app set --connections)";
+
     /// <summary>Returns an application from this node's copy; null if there is none with this id.</summary>
     public Application? FindApplication(int id) => Access?.Rules?.Document.FindApplication(id);
 

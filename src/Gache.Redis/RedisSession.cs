@@ -240,7 +240,7 @@ internal sealed class RedisSession : IDisposable
         IsStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
         if (outcome.Error?.Kind == ErrorKind.NoReplyMemory) host.FreeReplyMemory(); // so that the client's next try succeeds
         if (outcome.Error is not null && login.HasLostUser) IsEnding = true;
-        Usage?.CountCall(RunMicroseconds, isRefused: outcome.Error is { Code: "OOM" or "NOPERM" });
+        Usage?.CountCall(RunMicroseconds, hasFailed: outcome.Error is not null, isRefused: outcome.Error is { Code: "OOM" or "NOPERM" });
         host.Ended(this, command, args, outcome, microseconds);
         Ended?.Invoke(outcome.Kind);
         (RunMicroseconds, HasRunAtFollower) = (0, false);

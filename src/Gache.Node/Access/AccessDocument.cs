@@ -87,6 +87,8 @@ internal sealed class AccessDocument
     /// <summary>True if a version before feature level 9 would lose some rules in that way.</summary>
     public bool NeedsNinthLevel => Users.Values.Any(static user => user.Rules is { Commands.NeedsNinthLevel: true });
 
+    private bool IsAnyoneAdmin => Users.GetValueOrDefault(Anyone)?.Has(Rights.Admin) is true;
+
     private SortedDictionary<string, AccessUser> SortedUsers => (SortedDictionary<string, AccessUser>)Users;
 
     /// <summary>Returns true if a user may have this name.</summary>
@@ -96,6 +98,36 @@ internal sealed class AccessDocument
     /// <summary>Returns a document without users that is newer than all earlier ones, even if those are lost.</summary>
     public static AccessDocument Begin(DateTimeOffset now) =>
         new(new SortedDictionary<string, AccessUser>(StringComparer.Ordinal), (ulong)now.ToUnixTimeSeconds());
+
+    /// <summary>Returns such a document in place of one that this node cannot trust. It keeps the applications, but no password.</summary>
+    /// <remarks>Their keys are still in the store, so a later application must not get one of their ids.</remarks>
+    public static AccessDocument BeginAfter(ReadOnlyMemory<byte> foreign, DateTimeOffset now) =>
+        Parse(foreign, key: null, out _, out _) is { } lost ? Begin(now).WithLost(lost.Applications, lost.LastApplicationId) : Begin(now);
+
+    /// <summary>Returns a document that also has the applications whose ids this one has never known, without their passwords.</summary>
+    /// <param name="found">The applications. One whose name is taken is left out, but its id stays used.</param>
+    /// <param name="lastId">A further id that was used.</param>
+    public AccessDocument WithLost(IReadOnlyCollection<Application> found, int lastId)
+    {
+        IEnumerable<Application> lost = found
+            .Where(one => one.Id > LastApplicationId && FindApplication(one.Name) is null && !Users.ContainsKey(one.Name))
+            .Select(static one => one with { PasswordHashes = [] });
+        int last = found.Select(static one => one.Id).Append(lastId).Append(LastApplicationId).Max();
+        return new(SortedUsers, Number, Applications.Concat(lost), last) { PasswordRules = PasswordRules };
+    }
+
+    /// <summary>Returns why the users of this document cannot stand beside its applications; null if the change made no conflict.</summary>
+    /// <param name="before">The document before the change. A conflict that it has already must not block a revocation.</param>
+    public string? ConflictSince(AccessDocument before)
+    {
+        if (Applications.FirstOrDefault(one => Users.ContainsKey(one.Name) && !before.Users.ContainsKey(one.Name)) is { } taken)
+            return $"an application has the name '{taken.Name}'. Choose another name";
+
+        bool addsApplication = Applications.Any(one => before.FindApplication(one.Id) is null);
+        return Applications.Count > 0 && IsAnyoneAdmin && (addsApplication || !before.IsAnyoneAdmin)
+            ? "the user 'anyone' cannot be an administrator in a cluster with applications, because any client could reach their keys"
+            : null;
+    }
 
     /// <summary>Returns a document in which one user is replaced, added or removed. The other users stay.</summary>
     /// <param name="name">The user's name.</param>

@@ -257,6 +257,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             if (IsBehind) await CatchUpAsync().ConfigureAwait(false); // the caller may have lost the right to this change
             (AccessDocument? next, Declined? why) = change(present);
             if (next is null) return (0, why);
+            if (next.ConflictSince(present) is { } conflict) return (0, new Declined(ProblemTable.BodyMalformed, conflict));
             if (HasOpenDefault && HasDefault(present) && !HasDefault(next))
                 return (0, new Declined(ProblemTable.BodyMalformed, DefaultUser.NotRemovable));
 
@@ -567,7 +568,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         // A recovered shard may have older rights.
         if (read is not null && !IsNewer(copy, read, isUnsigned)) return (new(read, at, isUnsigned), null);
         if (copy is not null && !(isForeign && IsUnsigned)) return (new(copy, at, IsUnsigned), null);
-        AccessDocument first = AccessDocument.Begin(time.GetUtcNow());
+        AccessDocument first = AccessDocument.BeginAfter(bytes, time.GetUtcNow());
         return isMissing || !HasKey || (foreignSince != 0 && time.GetElapsedTime(foreignSince) >= Old)
             ? (new(first, at, IsUnsigned: !HasKey), null)
             : (null, new Declined(

@@ -7,6 +7,7 @@ using Gache.Node.Scans;
 using Gache.Node.Settings;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store;
 using Gache.Store.Commands;
@@ -23,9 +24,12 @@ namespace Gache.Node.Applications;
 /// <param name="router">Finds the leaders.</param>
 /// <param name="nodes">Asks all nodes.</param>
 /// <param name="exchange">Brings the applications' options to the shards.</param>
+/// <param name="live">Has the applications that the shards know.</param>
+/// <param name="usage">Finds the ids that have keys.</param>
 /// <param name="shard">Returns this node's shard, or null while the node starts.</param>
 internal sealed class ApplicationChanges(
-    ApiSettings settings, AccessKeeper keeper, AccessLog log, Router router, AllNodes nodes, SettingsExchange exchange, Func<IShard?> shard)
+    ApiSettings settings, AccessKeeper keeper, AccessLog log, Router router, AllNodes nodes, SettingsExchange exchange, LiveSettings live,
+    ApplicationUsage usage, Func<IShard?> shard)
 {
     /// <summary>The answer for a name that no application has.</summary>
     public static readonly Declined Unknown =
@@ -49,19 +53,25 @@ internal sealed class ApplicationChanges(
     public async Task<ChangedApplication> AddAsync(Operator caller, string name, string password, Func<Application, Application> configure)
     {
         if (WhyNoneCanBeAdded() is { } obstacle) return new(null, obstacle);
-        return await StoreAsync(caller, document =>
+
+        // The shards may outlive the document. They then still know its applications, or at least have their keys.
+        int lastUsedId = (await usage.OfClusterAsync().ConfigureAwait(false)).Keys.DefaultIfEmpty().Max();
+        Application[] known = [.. ApplicationTable.None.After(live.Known.Cluster).All.Select(static one => new Application(one))];
+        return await StoreAsync(caller, Add, document => document.WithLost(known, lastUsedId)).ConfigureAwait(false);
+
+        ChangedApplication Add(AccessDocument document)
         {
             Application? present = document.FindApplication(name);
             if (present is { IsRemoved: true }) return Refuse($"'{name}' is not completely removed yet. Run gache app remove {name} first");
             if (present is null && document.Users.ContainsKey(name)) return Refuse($"a user has the name '{name}'. Choose another name");
             if (present is null && document.Applications.Count >= Application.MaxCount)
                 return Refuse($"a cluster can have at most {Application.MaxCount} applications");
-            if (present is null && document.LastApplicationId == Databases.MaxApplication)
+            if (present is null && document.LastApplicationId >= Databases.MaxApplication)
                 return Refuse($"this cluster has used all {Databases.MaxApplication} ids of applications");
 
             Application next = configure(present ?? new Application(new(document.LastApplicationId + 1, name)));
             return new(next.PasswordHashes.Count > 0 ? next : next with { PasswordHashes = [AccessRules.HashOf(password)] }, null);
-        }).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Changes an application. The function may be called several times.</summary>
@@ -70,7 +80,8 @@ internal sealed class ApplicationChanges(
 
     /// <summary>Returns an application with a further password. The present one stays valid, so its clients can change over.</summary>
     public static ChangedApplication Rotate(Application present, string password) => present.PasswordHashes.Count >= Passwords.MaxCount
-        ? Refuse($"'{present.Name}' has two passwords. When no client uses the older one, run gache app set {present.Name} --revoke-old")
+        ? Refuse($"'{present.Name}' has two passwords. When no client uses the older one, run gache app set {present.Name} --revoke-old. "
+            + "If you never got the newer one, add --revoke-new to this command")
         : new(present with { PasswordHashes = [.. present.PasswordHashes, AccessRules.HashOf(password)] }, null);
 
     /// <summary>Ends the logins of an application, deletes its keys, and then forgets it. Call it until it is complete.</summary>
@@ -111,6 +122,10 @@ internal sealed class ApplicationChanges(
             ? new(ProblemTable.PathUnknown,
                 "applications need a cluster with a password, or any client could reach their keys. "
                 + "First restart each node with --requirepass-file FILE or --cluster-key FILE")
+        : settings.RequiredPasswords is { Current.IsOptional: true }
+            ? new(ProblemTable.PathUnknown,
+                "the password is optional, so any client could reach the keys of an application. "
+                + "First remove the line 'nopass' from each node's --requirepass-file")
         : !keeper.KnowsLevels() ? new(ProblemTable.NotServing, "this node does not know the cluster's feature level yet: try again")
         : keeper.IsBelowLevel(FeatureLevels.Tenth)
             ? new(ProblemTable.MemberTooOld with { IsRetryable = false },
@@ -118,12 +133,14 @@ internal sealed class ApplicationChanges(
         : null;
 
     /// <summary>Stores one application. Returns when the living nodes have its passwords, and the shards its options.</summary>
-    private async Task<ChangedApplication> StoreAsync(Operator caller, Func<AccessDocument, ChangedApplication> change)
+    private async Task<ChangedApplication> StoreAsync(
+        Operator caller, Func<AccessDocument, ChangedApplication> change, Func<AccessDocument, AccessDocument>? prepare = null)
     {
         (Application? before, Application? after) = (null, null);
         (ulong revision, Declined? why) = await keeper.ChangeAsync(document =>
         {
             if (caller.Permit.Ended.IsCancellationRequested) return (null, EndedRights.Of(caller.Permit));
+            document = prepare?.Invoke(document) ?? document;
             (after, Declined? declined) = change(document);
             if (after is null) return (null, declined);
             before = document.FindApplication(after.Name);

@@ -77,7 +77,7 @@ internal sealed class ApplicationUsage
 internal sealed class ApplicationCounters
 {
     private int connections;
-    private long calls, refusals, microseconds;
+    private long calls, refusals, microseconds, logins, rejections, errors;
 
     /// <summary>The number of open connections.</summary>
     public int Connections => Volatile.Read(ref connections);
@@ -91,19 +91,32 @@ internal sealed class ApplicationCounters
         Microseconds = Volatile.Read(ref microseconds),
     };
 
+    /// <summary>The connections that have logged in, those that the limit has refused, and the commands that have failed.</summary>
+    public (long Logins, long Rejections, long Errors) Totals =>
+        (Volatile.Read(ref logins), Volatile.Read(ref rejections), Volatile.Read(ref errors));
+
     /// <summary>Counts a connection that has logged in (1) or gone (-1). Returns the new number.</summary>
-    public int CountConnection(int change) => Interlocked.Add(ref connections, change);
+    public int CountConnection(int change)
+    {
+        if (change > 0) Interlocked.Increment(ref logins);
+        return Interlocked.Add(ref connections, change);
+    }
 
     /// <summary>Counts a command that has held its shard for so many microseconds.</summary>
-    public void CountCall(long runMicroseconds, bool isRefused)
+    public void CountCall(long runMicroseconds, bool hasFailed, bool isRefused)
     {
         Interlocked.Increment(ref calls);
         if (runMicroseconds > 0) Interlocked.Add(ref microseconds, runMicroseconds);
-        if (isRefused) CountRefusal();
+        if (hasFailed) Interlocked.Increment(ref errors);
+        if (isRefused) Interlocked.Increment(ref refusals);
     }
 
-    /// <summary>Counts a command or a login that was refused for a right or a limit.</summary>
-    public void CountRefusal() => Interlocked.Increment(ref refusals);
+    /// <summary>Counts a login or an HTTP request beyond the limit of connections.</summary>
+    public void CountRejection()
+    {
+        Interlocked.Increment(ref rejections);
+        Interlocked.Increment(ref refusals);
+    }
 }
 
 /// <summary>The figures of one application. The counts of commands begin when a node starts.</summary>

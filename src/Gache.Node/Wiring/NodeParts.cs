@@ -89,8 +89,8 @@ internal class NodeParts
         keeper.Changed += () => settings.RequiredPasswords?.Restrict(keeper.Rules?.Document.PasswordRules);
         Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time) { IsProtected = settings.IsProtected };
         AccessLog accessLog = AccessLog = new AccessLog(log, settings.LoggedKeys, settings.Time);
-        Applications = new ApplicationChanges(settings, keeper, accessLog, Router, AllNodes, SettingsExchange, () => Shard);
         Usage = new ApplicationUsage(AllNodes, () => Shard);
+        Applications = new ApplicationChanges(settings, keeper, accessLog, Router, AllNodes, SettingsExchange, Live, Usage, () => Shard);
         keeper.Changed += () => FollowApplications(keeper.Rules!.Document);
         AllNodes.ReplyLaterTo(NodeQuestion.AwaitUsers, async revision =>
         {

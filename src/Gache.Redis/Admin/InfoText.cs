@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Applications;
 using Gache.Node.Saves;
 using Gache.Primitives;
 using Gache.Redis.Cluster;
@@ -140,7 +141,7 @@ internal sealed class InfoText
         Line("gache_version", server.Settings.Version);
         Line("gache_profile", server.Settings.HasRedisProfile ? "redis" : "none");
         Line("gache_redis_reads", ClusterOption.Reads.Write(server.Live.Values));
-        if (grant.ForCommand(Rights.Observe) is not null && server.Access?.Rules?.Document.Applications.Count is > 0 and var applications)
+        if (grant.Application == 0 && server.Access?.Rules?.Document.Applications.Count is > 0 and var applications)
             Line("gache_applications", applications); // an export reads this
 
         Line("redis_mode", server.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
@@ -177,7 +178,14 @@ internal sealed class InfoText
         Line("maxmemory_policy", ApplicationConfig.PolicyOf(server, grant.Application));
     }
 
-    private void WriteOwnStats() => Line("total_commands_processed", server.Node.Usage.Here(grant.Application).Calls);
+    private void WriteOwnStats()
+    {
+        ApplicationCounters own = server.Node.Usage.CountersOf(grant.Application);
+        Line("total_connections_received", own.Totals.Logins);
+        Line("total_commands_processed", own.Figures.Calls);
+        Line("rejected_connections", own.Totals.Rejections);
+        Line("total_error_replies", own.Totals.Errors);
+    }
 
     private void WriteMemory()
     {
@@ -281,7 +289,7 @@ internal sealed class InfoText
 
     private void WriteModules()
     {
-        foreach ((string name, int version, _) in BuiltInModules.Of(server))
+        foreach ((string name, int version, _) in BuiltInModules.Of(server, grant.Application))
             Line("module", $"name={name},ver={version},api=1,filters=0,usedby=[],using=[],options=[]");
     }
 

@@ -68,9 +68,13 @@ internal static class ClientCommand
     private static string? ErrorOfSwitch(RedisSession session, in RespArgs args) =>
         args.Is(2, "OFF"u8) ? null
         : !args.Is(2, "ON"u8) ? CommandErrors.Syntax
-        : args.Is(1, "NO-TOUCH"u8) && session.Host.Settings.Evict is not null
+        : args.Is(1, "NO-TOUCH"u8) && HasCache(session)
             ? "ERR NO-TOUCH is not supported with --evict: every read updates the key's LRU time"
         : null;
+
+    private static bool HasCache(RedisSession session) => session.Application == 0
+        ? session.Host.Settings.Evict is not null
+        : session.Host.FindApplication(session.Application)?.Options.Evict is not null;
 
     private static RespError? SetName(RedisSession session, in RespArgs args)
     {

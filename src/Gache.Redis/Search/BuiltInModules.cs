@@ -8,14 +8,16 @@ internal static class BuiltInModules
     private static readonly (string Name, int Version, CommandGroup Group)[] All =
         [("ReJSON", 20_809, CommandGroup.Json), ("search", 21_020, CommandGroup.Search)];
 
-    /// <summary>Returns the modules that clients see at present.</summary>
-    public static (string Name, int Version, CommandGroup Group)[] Of(RedisHost server) =>
-        server is { HasJson: true, Sentinel: null } ? All : [];
+    /// <summary>Returns the modules that a client sees at present. An application cannot search.</summary>
+    public static (string Name, int Version, CommandGroup Group)[] Of(RedisHost server, int application) =>
+        server is not { HasJson: true, Sentinel: null } ? []
+        : application == 0 ? All
+        : Array.FindAll(All, static module => module.Group != CommandGroup.Search);
 
     /// <summary>Writes the list for MODULE LIST and HELLO.</summary>
     public static void Write(RedisSession session, RespWriter reply)
     {
-        var modules = Of(session.Host);
+        var modules = Of(session.Host, session.Application);
         reply.Array(modules.Length);
         foreach ((string name, int version, _) in modules)
         {

@@ -75,9 +75,9 @@ internal static class NodeAnswer
     private static RespError? RefuseIfTooMany(RedisSession session)
     {
         if (session.Usage is not { } usage || usage.Connections <= session.Host.MaxConnectionsOf(session.Application)) return null;
-        usage.CountRefusal();
+        usage.CountRejection();
         session.IsEnding = true;
-        return "ERR max number of clients reached: the application has too many connections to this node (gache app set --connections)";
+        return $"ERR max number of clients reached: {RedisHost.TooManyConnections}";
     }
 
     /// <summary>Ends the commands that ran with the last one. That one has the time of all.</summary>

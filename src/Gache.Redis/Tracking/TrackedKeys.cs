@@ -36,7 +36,8 @@ internal sealed class TrackedKeys(ByteBudget budget, Action<Tracker, byte[]> inv
     {
         ulong hash = HashOf(key);
         (long Sequence, ulong Revision) last = RecentOf(hash);
-        bool isStale = gapSequence > reader.Began || (last.Sequence > reader.Began && last.Revision > revision);
+        bool isStale = Math.Max(gapSequence, reader.GapSequence) > reader.Began
+            || (last.Sequence > reader.Began && last.Revision > revision);
         (ulong Revision, int OwnChanges) read = (revision, 0);
         if (skipsOwnChanges && Unreported.CountFor(reader, hash) is { } own) (isStale, read) = (false, own.Count > 0 ? own : read);
         if (Planted.Is(PlantedFault.ChangeDuringReadMissed)) isStale = false;
@@ -73,6 +74,9 @@ internal sealed class TrackedKeys(ByteBudget budget, Action<Tracker, byte[]> inv
 
     /// <summary>Notes that changes may have been missed, for the reads that are running.</summary>
     public void NoteGap() => Unreported.NoteGap(gapSequence = ++Sequence);
+
+    /// <summary>Does the same for one client.</summary>
+    public void NoteGap(Tracker reader) => reader.GapSequence = ++Sequence;
 
     /// <summary>Queues an invalidation of the keys that each client has read last. They stay in the table.</summary>
     public void NameLatestReads()

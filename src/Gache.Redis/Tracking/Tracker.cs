@@ -40,6 +40,9 @@ internal sealed class Tracker(ByteBudget budget, Action wake)
     /// <summary>True if its session has taken invalidations since then. Only a blocked one does.</summary>
     public bool HasTakenMeanwhile { get; set; }
 
+    /// <summary>The <see cref="TrackedKeys.Sequence"/> of the last gap that concerns only some clients: a flush of their keys.</summary>
+    public long GapSequence { get; set; }
+
     /// <summary>True while only an invalidation of everything may be sent.</summary>
     public bool HoldsKeys { get; set; }
 

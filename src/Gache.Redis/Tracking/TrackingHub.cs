@@ -160,9 +160,12 @@ internal sealed class TrackingHub
     {
         lock (gate)
         {
-            keys.NoteGap();
             foreach (Tracker client in trackers)
-                if (client.Application == application && (!isOfOtherShard || !client.IsRedirected)) InvalidateAll(client);
+            {
+                if (client.Application != application) continue;
+                keys.NoteGap(client);
+                if (!isOfOtherShard || !client.IsRedirected) InvalidateAll(client);
+            }
         }
 
         Wake();

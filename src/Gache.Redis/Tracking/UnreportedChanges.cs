@@ -37,7 +37,7 @@ internal sealed class UnreportedChanges
     /// <summary>Returns how many of the next reports after a revision are surely of a client's own changes so far.</summary>
     /// <returns>Null if its running commands have met no own change, or if another change may have passed.</returns>
     public (ulong Revision, int Count)? CountFor(Tracker client, ulong hash) =>
-        FindUnreported(client, hash) is { } own && own.Count - CountReports(own, long.MaxValue) is >= 0 and var left
+        FindUnreported(client, hash) is { } own && own.Count - CountReports(client, own, long.MaxValue) is >= 0 and var left
             ? (own.Revision, left)
             : null;
 
@@ -46,14 +46,14 @@ internal sealed class UnreportedChanges
     {
         OwnChanges own = ownChanges[hash % Size];
         if (own.ClientId != client.Id || own.Hash != hash) return null;
-        int left = own.Since == client.Began ? own.Count : own.Count - CountReports(own, client.Began);
+        int left = own.Since == client.Began ? own.Count : own.Count - CountReports(client, own, client.Began);
         return left > 0 ? own with { Since = client.Began, Count = left } : null;
     }
 
     /// <summary>Counts the reports up to a sequence that may be of these changes. Returns the highest number if it cannot tell.</summary>
-    private int CountReports(in OwnChanges own, long until)
+    private int CountReports(Tracker client, in OwnChanges own, long until)
     {
-        if (gapSequence > own.Since) return int.MaxValue;
+        if (Math.Max(gapSequence, client.GapSequence) > own.Since) return int.MaxValue;
         int count = 0;
         long sequence = latestSequences[own.Hash % Size];
         for (int steps = 0; sequence > own.Since; steps++)

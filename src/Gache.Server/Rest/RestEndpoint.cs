@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Gache.Cluster.Watches;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Applications;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Primitives;
@@ -127,6 +128,7 @@ internal sealed class RestEndpoint(RedisListener listener)
         if (IsRead(context) && !commands.OnlyReads)
             declined ??= WrongMethod(context, "POST", "a GET request can run only read-only commands. Use POST");
         share.Become(0);
+        declined ??= RefuseIfTooMany(grant.Application);
         var memory = new BudgetShare(bodies);
         if (declined is null && !memory.TryGrow(commands.Bytes))
             declined = new(ProblemTable.Overloaded, "this node is running too many large requests at once. Try again later");
@@ -141,6 +143,16 @@ internal sealed class RestEndpoint(RedisListener listener)
         if (!commands.IsEndless) await connection.Commands.CompleteAsync().ConfigureAwait(false);
         _ = connection.ServeAsync(listener, context.Request.Headers.Authorization.Count > 0 && !grant.IsOpen ? grant : null, memory);
         return true;
+    }
+
+    /// <summary>A running request counts as a connection of its application, so the same limit holds.</summary>
+    private Declined? RefuseIfTooMany(int application)
+    {
+        if (application == 0) return null;
+        ApplicationCounters usage = server.Node.Usage.CountersOf(application);
+        if (usage.Connections < server.MaxConnectionsOf(application)) return null;
+        usage.CountRejection();
+        return new(ProblemTable.Overloaded, RedisHost.TooManyConnections);
     }
 
     /// <summary>Adds the next bytes of the session to the text. Returns false if there are no more.</summary>

@@ -21,6 +21,7 @@ internal sealed class AppCommand
     private readonly Argument<string> name = new("NAME") { Description = "The name of the application, which is also its user name" };
     private readonly Option<bool> rotate = new("--rotate") { Description = "Prints a second password. The present one stays valid" };
     private readonly Option<bool> revokeOld = new("--revoke-old") { Description = "Revokes the older password, and ends its connections" };
+    private readonly Option<bool> revokeNew = new("--revoke-new") { Description = "Revokes the newer password: undoes --rotate" };
     private readonly Option<bool> yes = new("--yes") { Description = "Removes without asking" };
 
     private readonly Option<string?> memory = new("--memory")
@@ -70,7 +71,7 @@ internal sealed class AppCommand
             .WithExamples("gache app list"),
         Subcommand("set", "Changes an application while it runs",
             (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Patch, cancel),
-            name, memory, evict, connections, rotate, revokeOld)
+            name, memory, evict, connections, rotate, revokeOld, revokeNew)
             .WithExamples("gache app set shop --rotate"),
         Subcommand("remove", "Removes an application with all its keys", RemoveAsync, name, yes).WithExamples("gache app remove shop"),
     };
@@ -94,6 +95,7 @@ internal sealed class AppCommand
         if (ReadLimits(parse, out AppRequest change) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
         if (!adds && parse.GetValue(rotate)) change = change with { Rotate = true };
         if (!adds && parse.GetValue(revokeOld)) change = change with { RevokeOld = true };
+        if (!adds && parse.GetValue(revokeNew)) change = change with { RevokeNew = true };
         if (!adds && change == new AppRequest()) return terminal.Refuse(ToolExitCode.Usage, "give an option to change, such as --memory");
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(change, Wire.Default.AppRequest);
         Reply reply = await client.SendAsync(new Request(method, PathOf(parse), body), cancel).ConfigureAwait(false);

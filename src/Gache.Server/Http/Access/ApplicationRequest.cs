@@ -2,6 +2,7 @@ using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Applications;
 using Gache.Node.Json;
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
@@ -26,6 +27,8 @@ internal sealed record ApplicationRequest
 
     private bool RevokesOld { get; init; }
 
+    private bool RevokesNew { get; init; }
+
     /// <summary>Reads a body, which may be empty.</summary>
     /// <param name="body">The body.</param>
     /// <param name="takesPasswords">True if it may change the passwords.</param>
@@ -46,7 +49,10 @@ internal sealed record ApplicationRequest
     /// <summary>Returns an application with the options and the passwords that this request asks for.</summary>
     public ChangedApplication Change(Application present, string password)
     {
-        Application next = Configure(RevokesOld ? present with { PasswordHashes = [.. present.PasswordHashes.TakeLast(1)] } : present);
+        if (RevokesOld && RevokesNew) return new(null, new(ProblemTable.BodyMalformed, "revoke the older or the newer password, not both"));
+        IReadOnlyList<string> all = present.PasswordHashes;
+        IEnumerable<string> kept = RevokesOld ? all.TakeLast(1) : RevokesNew ? all.Take(1) : all;
+        Application next = Configure(present with { PasswordHashes = [.. kept] });
         return Rotates ? ApplicationChanges.Rotate(next, password) : new(next, null);
     }
 
@@ -61,6 +67,7 @@ internal sealed record ApplicationRequest
         ("evict", JsonValueKind.String) => WithEvict(field.Value.GetString()!),
         ("rotate", JsonValueKind.True or JsonValueKind.False) when takesPasswords => this with { Rotates = field.Value.GetBoolean() },
         ("revokeOld", JsonValueKind.True or JsonValueKind.False) when takesPasswords => this with { RevokesOld = field.Value.GetBoolean() },
+        ("revokeNew", JsonValueKind.True or JsonValueKind.False) when takesPasswords => this with { RevokesNew = field.Value.GetBoolean() },
         _ => this with { Wrong = $"the field '{field.Name}' is unknown here, or has the wrong type" },
     };
 

@@ -80,10 +80,15 @@ internal static class ApplicationOperations
             [
                 .. Options,
                 new("revokeOld", "boolean", "true to revoke the older of two passwords, and to end its connections"),
+                new("revokeNew", "boolean", "true to revoke the newer of two passwords, such as one whose answer was lost"),
                 new("rotate", "boolean", "true to make a second password"),
             ])
             {
-                Examples = ["""{"revokeOld":true,"rotate":true}""", """{"memoryBytes":0,"evict":"none","connections":0}"""],
+                Examples =
+                [
+                    """{"revokeOld":true,"rotate":true}""", """{"memoryBytes":0,"evict":"none","connections":0}""",
+                    """{"revokeNew":true}""",
+                ],
             },
             Answers = [Changed],
             Problems = [.. ofAccess, UserUnknown],
