@@ -121,7 +121,8 @@ internal sealed class Evictor
     {
         // A little more than the excess goes, or each batch of writes would need an entry of removals.
         // A rehearsal would hide the old records, so the bytes are measured before it. The store and the quotas take turns.
-        wasForQuota = !isUrgent && (!HasWork || (!wasForQuota && HasQuotaWork));
+        // Other threads release values, so HasWork may have become false since the caller read it. HasQuotaWork cannot.
+        wasForQuota = !isUrgent && HasQuotaWork && (!wasForQuota || !HasWork);
         (ColdKeys cache, long wantedBytes) =
             wasForQuota ? cold.FindOverQuota() : (cold.FindLargest(), ExcessBytes + (space.MemoryBoundBytes / 256));
         sweptGoal = store.SweptBytes + UnsweptBytes;
