@@ -100,7 +100,7 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
         + "Delete keys, or ask the operator to raise the quota (gache app set --memory)");
 
     /// <summary>The client's node repeats such a command, so only its own application waits.</summary>
-    private static Refusal AwaitsEviction { get; } =
+    public static Refusal AwaitsEviction { get; } =
         new(RefusalCode.Overloaded, "the application writes faster than its keys are evicted", RetryAfter: TimeSpan.FromSeconds(1));
 
     /// <summary>Returns the refusal at a quota, or at a limit of <c>--overflow</c> or of the indexes; null for any other end.</summary>

@@ -91,7 +91,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         if (!next.HasNewTimeout || !next.IsOverloaded) return next;
 
         // A part of a split write cannot give up, because the other parts may have changed keys.
-        (WaitsBecause, LacksMemory) = (Declined.Of(next.Answer.Refusal!), !next.FoundQueueFull && Turns is not null && (IsRead || !IsPart));
+        (WaitsBecause, LacksMemory) = (Declined.Of(next.Answer.Refusal!), next.FoundNoMemory && Turns is not null && (IsRead || !IsPart));
         return next;
     }
 

@@ -95,6 +95,9 @@ internal readonly record struct ShardResult(
     /// <summary>True if the operation was refused because the replica's queue is full. Only the text travels between nodes.</summary>
     public bool FoundQueueFull => IsOverloaded && Answer.Refusal!.Detail == Refusal.QueueIsFull.Detail;
 
+    /// <summary>True if the operation was refused for lack of memory that all clients share.</summary>
+    public bool FoundNoMemory => IsOverloaded && !FoundQueueFull && Answer.Refusal!.Detail != Refusal.AwaitsEviction.Detail;
+
     /// <summary>True if the shard has executed the operation, or has said that it runs a large command.</summary>
     public bool ShowsProgress =>
         Kind is not (ShardResultKind.Deferred or ShardResultKind.Refused) || Answer.Refusal is { Code: RefusalCode.Busy };
