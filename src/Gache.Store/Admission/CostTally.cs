@@ -87,7 +87,8 @@ internal sealed class CostTally(KeyValueStore store)
         if (QuotaOwnerOf(key) is { } owner)
         {
             long growth = (cost.Quota?.GrowthBytes ?? 0) + (hasNewValue ? now.Bytes - old.Bytes : 0);
-            cost.Quota = new QuotaUse(owner.Id, owner.MaxBytes, growth, store.Table.Applications.Of(owner.Id));
+            long used = cost.Quota?.UsedBytes ?? store.Table.Applications.Of(owner.Id); // that count includes the rehearsed command
+            cost.Quota = new QuotaUse(owner.Id, owner.MaxBytes, growth, used - (now.Bytes - old.Bytes));
         }
 
         if (!IsListed(key)) return;

@@ -68,7 +68,7 @@ public record struct WriteCost
 /// <param name="Application">The application.</param>
 /// <param name="MaxBytes">Its quota.</param>
 /// <param name="GrowthBytes">The net growth of its keys by the write.</param>
-/// <param name="UsedBytes">The memory of its keys after the write.</param>
+/// <param name="UsedBytes">The memory of its keys before the write.</param>
 public readonly record struct QuotaUse(int Application, long MaxBytes, long GrowthBytes, long UsedBytes);
 
 /// <summary>The probable sender of a write to listed keys. Lower ranks are refused first.</summary>

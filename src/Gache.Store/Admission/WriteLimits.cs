@@ -35,7 +35,7 @@ public readonly record struct WriteLimits(
     /// <param name="indexedInBatchBytes">The growth of indexed keys by earlier writes of the batch; null if this one cannot wait.</param>
     /// <returns><see cref="CommandEnd.Done"/> if it goes, <see cref="CommandEnd.EntryFull"/> if it waits, or else the refusal.</returns>
     public CommandEnd Decide(in WriteCost cost, long? indexedInBatchBytes) =>
-        ExceedsQuota(cost) ? MakesSpaceFor?.Invoke(cost.Quota!.Value.Application) is true ? CommandEnd.AwaitsEviction : CommandEnd.NoQuota
+        cost.Quota is { } quota && ExceedsQuota(cost, quota) ? FitsSoon(cost, quota) ? CommandEnd.AwaitsEviction : CommandEnd.NoQuota
         : ExceedsBacklogMemory(cost) ? CommandEnd.NoBacklogMemory
         : ExceedsBacklogDisk(cost) ? CommandEnd.NoBacklogDisk
         : ExceedsMemory(cost) || ExceedsDisk(cost) ? CommandEnd.NoSpace
@@ -55,13 +55,17 @@ public readonly record struct WriteLimits(
     };
 
     /// <summary>As with the node's limit, the last small write may pass the quota, and a group must fit as a whole.</summary>
-    private static bool ExceedsQuota(in WriteCost cost)
+    private static bool ExceedsQuota(in WriteCost cost, in QuotaUse quota)
     {
-        if (cost.Quota is not { GrowthBytes: > 0 } quota) return false;
-        bool isOfWorker = cost.IsOfWorker || cost.MovesJobs || cost.IsAllowed;
-        long ceilingBytes = isOfWorker ? quota.MaxBytes / 100 * WorkerPercentOfQuota : quota.MaxBytes;
-        return quota.UsedBytes - (cost.IsGroup ? 0 : quota.GrowthBytes) >= ceilingBytes;
+        if (quota.GrowthBytes <= 0 || cost.MovesJobs) return false;
+        long ceilingBytes = cost.IsOfWorker || cost.IsAllowed ? quota.MaxBytes / 100 * WorkerPercentOfQuota : quota.MaxBytes;
+        return quota.UsedBytes + (cost.IsGroup ? quota.GrowthBytes : 0) >= ceilingBytes;
     }
+
+    /// <summary>Eviction knows nothing of a refused write, and stops at a fixed level. Only a write that fits there may wait.</summary>
+    private bool FitsSoon(in WriteCost cost, in QuotaUse quota) =>
+        !ExceedsQuota(cost, quota with { UsedBytes = Caches.FilledBytesOf(quota.MaxBytes) })
+        && MakesSpaceFor?.Invoke(quota.Application) is true;
 
     private bool ExceedsBacklogMemory(in WriteCost cost) => cost.ListedMemoryBytes > 0 && Backlog is { } backlog
         && backlog.UsedBytes + cost.ListedMemoryBytes > backlog.LimitBytes / 100 * CeilingOf(cost.Rank);

@@ -57,6 +57,9 @@ public sealed class Caches : IChangeObserver
         }
     }
 
+    /// <summary>Returns the memory down to which an application with this quota is evicted, in bytes.</summary>
+    public static long FilledBytesOf(long quotaBytes) => quotaBytes / 100 * FilledPercent;
+
     /// <summary>Takes the lists of the applications. A cache whose list stays the same keeps its state.</summary>
     public void Follow(ApplicationTable applications)
     {
@@ -66,13 +69,15 @@ public sealed class Caches : IChangeObserver
 
         foreach (ApplicationOptions one in applications.All)
             if (one.Evict is { } keys && !byApplication.ContainsKey(one.Id)) byApplication[one.Id] = new ColdKeys(store, keys, Reads);
+
+        CountGrowthOfAll(slot: 0);
     }
 
     /// <summary>Returns the bytes that an application must evict for its quota; 0 if it need not, or has no such key.</summary>
     public long ExcessOf(int application) =>
         store.Applications.Find(application) is { MaxBytes: > 0 and var quota }
         && byApplication.TryGetValue(application, out ColdKeys? cache) && cache.MayExist
-            ? Math.Max(0, store.Table.Applications.Of(application) - (quota / 100 * FilledPercent))
+            ? Math.Max(0, store.Table.Applications.Of(application) - FilledBytesOf(quota))
             : 0;
 
     /// <summary>Returns the cache that gives up keys when the store is short of memory: the largest. One must have keys.</summary>
@@ -86,21 +91,38 @@ public sealed class Caches : IChangeObserver
     }
 
     /// <inheritdoc/>
-    public void KeyChanged(in KeyChange change) => CacheOf(change.Key)?.KeyChanged(change);
+    public void KeyChanged(in KeyChange change) => CountGrowth(change.Slot, change.Key)?.KeyChanged(change);
 
     /// <inheritdoc/>
-    public void KeyTouched(int slot, ReadOnlySpan<byte> key) => CacheOf(key)?.KeyTouched(slot, key);
+    public void KeyTouched(int slot, ReadOnlySpan<byte> key) => CountGrowth(slot, key)?.KeyTouched(slot, key);
 
     /// <inheritdoc/>
     public void SlotChanged(int slot, in SlotState before, in SlotState after)
     {
         foreach (ColdKeys cache in byApplication.Values) cache.SlotChanged(slot, before, after);
+        CountGrowthOfAll(slot);
     }
 
     /// <inheritdoc/>
     public void StateReplaced()
     {
         foreach (ColdKeys cache in byApplication.Values) cache.StateReplaced();
+        CountGrowthOfAll(slot: 0);
+    }
+
+    /// <summary>Counts a change of a key, and returns its owner's cache. A single cache gets all laps, and needs no count.</summary>
+    private ColdKeys? CountGrowth(int slot, ReadOnlySpan<byte> key)
+    {
+        ColdKeys? cache = CacheOf(key);
+        if (byApplication.Count > 1) cache?.CountGrowth(slot, cache.Keys.Contains(key));
+        return cache;
+    }
+
+    /// <summary>Counts the keys that have come unnoticed as those of caches.</summary>
+    private void CountGrowthOfAll(int slot)
+    {
+        if (byApplication.Count == 1) return;
+        foreach (ColdKeys cache in byApplication.Values) cache.CountGrowth(slot, isOfCache: true);
     }
 
     private ColdKeys? CacheOf(ReadOnlySpan<byte> key) => byApplication.GetValueOrDefault(Databases.ApplicationOf(key));
@@ -110,11 +132,6 @@ public sealed class Caches : IChangeObserver
     private bool MayHaveKeys(ColdKeys cache) =>
         cache.MayExist && (cache.Keys.Application == 0 || store.Table.Applications.Of(cache.Keys.Application) > 0);
 
-    /// <summary>Returns what the last lap has left, but at most all memory of the cache's owner.</summary>
-    private long BytesOf(ColdKeys cache)
-    {
-        ApplicationBytes all = store.Table.Applications;
-        long ofOwner = cache.Keys.Application == 0 ? store.Bytes - all.Ids.Sum(all.Of) : all.Of(cache.Keys.Application);
-        return cache.MayExist ? Math.Min(cache.LeftBytes, ofOwner) : 0;
-    }
+    /// <summary>Returns the estimated size of a cache, but at most all memory of the cache's owner.</summary>
+    private static long BytesOf(ColdKeys cache) => cache.MayExist ? Math.Min(cache.LeftBytes, cache.OwnerBytes) : 0;
 }

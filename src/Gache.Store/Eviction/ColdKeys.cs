@@ -24,6 +24,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     private ulong[]? arrivals; // by slot: the shard's revision when the slot came from another shard
     private long spared;
     private (long Last, long Present) sparedBytes = (long.MaxValue, 0); // by laps
+    private long countedOwnerBytes;
     private long sparedInRow; // since the last cold key of this lap
     private long sampleEvery = 1;
     private UInt128 coldUpTo;
@@ -37,8 +38,12 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     /// <summary>False if a whole lap has met no key, and none has come since.</summary>
     public bool MayExist { get; private set; } = true;
 
-    /// <summary>The memory of the keys that the last lap has left, in bytes; the greatest value before the first lap has ended.</summary>
+    /// <summary>The bytes that the last lap has left, plus the counted growth; the greatest value before the first lap has ended.</summary>
     public long LeftBytes => Math.Max(sparedBytes.Last, sparedBytes.Present);
+
+    /// <summary>The memory of all keys of the cache's application, or of the ordinary users, in bytes.</summary>
+    internal long OwnerBytes =>
+        keys.Application == 0 ? store.Bytes - store.Table.Applications.Total : store.Table.Applications.Of(keys.Application);
 
     /// <summary>Continues the lap until the found keys have this many bytes, or until the work of one search is done.</summary>
     public List<byte[]> Search(long wantedBytes)
@@ -107,6 +112,17 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
 
     /// <inheritdoc/>
     public void StateReplaced() => MayExist = hasLapMetKeys = true;
+
+    /// <summary>Adds the owner's growth since the last call to <see cref="LeftBytes"/>. The next lap corrects any error.</summary>
+    /// <param name="slot">The slot that has changed. The present lap counts those itself that it has yet to reach.</param>
+    /// <param name="isOfCache">False if a key has changed that cannot be evicted.</param>
+    internal void CountGrowth(int slot, bool isOfCache)
+    {
+        long before = countedOwnerBytes, growth = (countedOwnerBytes = OwnerBytes) - before;
+        if (growth <= 0 || !isOfCache) return;
+        if (sparedBytes.Last != long.MaxValue) sparedBytes.Last += growth;
+        if (slot < hand.Slot || (slot == hand.Slot && hand.After.Length > 0)) sparedBytes.Present += growth;
+    }
 
     private static long BytesOf(BlockRecord record) =>
         record.Length + record.OutsideBytes + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);

@@ -16,6 +16,9 @@ internal sealed class ApplicationBytes
     /// <summary>The applications that have keys.</summary>
     public IEnumerable<int> Ids => byId.Keys;
 
+    /// <summary>The memory of the keys of all applications, in bytes.</summary>
+    public long Total { get; private set; }
+
     /// <summary>Returns the memory of an application's keys, in bytes.</summary>
     public long Of(int application) => byId.GetValueOrDefault(application);
 
@@ -26,9 +29,14 @@ internal sealed class ApplicationBytes
         if (application <= 0) return;
         long bytes = KeyMemory.OfKey(record.Key.Length, record.ValueLength, record.Expires);
         if (record.IsHead) bytes += CollectionHead.Parse(record.Value).ItemBytes;
+        Total += sign * bytes;
         if ((CollectionsMarshal.GetValueRefOrAddDefault(byId, application, out _) += sign * bytes) == 0) byId.Remove(application);
     }
 
     /// <summary>Forgets all keys.</summary>
-    public void Clear() => byId.Clear();
+    public void Clear()
+    {
+        byId.Clear();
+        Total = 0;
+    }
 }

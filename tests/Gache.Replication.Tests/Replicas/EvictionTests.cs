@@ -9,6 +9,7 @@ using Gache.Store.Effects;
 using Gache.Store.Eviction;
 using Gache.Store.Items;
 using Gache.Store.Moves;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 using Xunit;
@@ -59,6 +60,75 @@ public sealed class EvictionTests
         }
 
         Assert.Equal((true, false, true), (Has(room, "c-read"), Has(room, "c-unread"), Has(room, "c490")));
+    }
+
+    [Fact]
+    public async Task Another_thread_may_release_memory_at_any_moment_of_a_step()
+    {
+        using Room room = Start("c");
+        KeyValueStore store = room.Leader.Store;
+        using var end = new CancellationTokenSource();
+        Task reader = Task.Run(PinAndRelease, TestContext.Current.CancellationToken);
+        try
+        {
+            for (int i = 0; i < 2_000; i++)
+            {
+                room.Write($"c{i % 20}");
+                room.Tick();
+            }
+        }
+        finally
+        {
+            await end.CancelAsync();
+            await reader;
+        }
+
+        // These bytes lead from below the point at which eviction begins to above it.
+        void PinAndRelease()
+        {
+            while (!end.IsCancellationRequested)
+            {
+                store.Ledger.AddValue(800 << 10);
+                store.Ledger.AddValue(-800 << 10);
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(0, "cache:", 0)]
+    [InlineData(1, "cache:", 1)]
+    [InlineData(0, "job:", 2)]
+    [InlineData(1, "job:", 2)]
+    public void A_cache_that_has_grown_since_its_last_lap_becomes_the_largest(int grower, string prefix, int largest)
+    {
+        using var store = new KeyValueStore();
+        CacheKeys keys = CacheKeys.Parse(["cache:"], out _)!;
+        var caches = new Caches(store, keys, 1 << 30);
+        ApplicationOptions[] all = [new(1, "one") { Evict = keys }, new(2, "two") { Evict = keys }];
+        store.Apply(1, FeatureLevels.Encode(FeatureLevels.Latest));
+        store.Observe(caches);
+        caches.Follow(ApplicationTable.None.After(ApplicationTable.SettingOf(all, version: 1)!));
+        foreach (int application in (int[])[0, 1, 2]) Write(application, "cache:old", application == 2 ? 100 : 10);
+
+        // Each cache gets a lap, because its size is unknown before. The first lap finds no cold key.
+        HashSet<ColdKeys> walked = [];
+        Write(0, "job:old", 300);
+        Write(1, "job:old", 200);
+        while (walked.Add(caches.FindLargest()))
+            for (ColdKeys cache = caches.FindLargest(); cache.LeftBytes == long.MaxValue;) cache.Search(long.MaxValue);
+
+        Assert.Equal((3, 2), (walked.Count, caches.FindLargest().Keys.Application));
+        Write(grower, prefix, 200);
+        Assert.Equal(largest, caches.FindLargest().Keys.Application);
+
+        void Write(int application, string name, int count)
+        {
+            for (int i = 0; i < count; i++)
+            {
+                ReadOnlyMemory<byte> key = Databases.KeyOf(Databases.Of(application, 0), Encoding.UTF8.GetBytes($"{name}{i}"));
+                store.Apply(store.AppliedIndex + 1, Command.EncodeSet(key.Span, new byte[ValueBytes]));
+            }
+        }
     }
 
     [Fact]

@@ -1,6 +1,11 @@
 using System.Net;
+using System.Text;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Commands;
+using Gache.Replication;
+using Gache.Server.Tests.Redis;
+using Gache.Store.Effects;
 using Xunit;
 using static Gache.Server.Tests.Applications.ApplicationCluster;
 
@@ -79,6 +84,69 @@ public sealed class LimitTests
     }
 
     [Fact]
+    public async Task Far_above_a_lowered_quota_workers_still_take_jobs()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop"));
+        await FillAsync(shop, megabytes: 4);
+        await PlayAsync(shop, """
+            XGROUP CREATE {b}stream g 0 MKSTREAM => OK
+            XADD {b}stream 1-1 job v => "1-1"
+            LPUSH {b}wait a b => :2
+            """);
+        await cluster.AskAsync(HttpMethod.Patch, "/apps/shop", $$"""{"memoryBytes":{{QuotaBytes}}}""");
+        await PlayAsync(shop, """
+            LPUSH {b}wait c => -OOM
+            XREADGROUP GROUP g one STREAMS {b}stream > => [["{b}stream" [["1-1"
+            XCLAIM {b}stream g another 0 1-1 => [["1-1"
+            RPOPLPUSH {b}wait {b}active => "a"
+            """);
+    }
+
+    [Theory]
+    [InlineData(17, "for i = 1, 16 do redis.call('SET', KEYS[1] .. 'large' .. i, string.rep('x', 1000000)) end")]
+    [InlineData(3, "for i = 1, 15000 do redis.call('EXPIRE', KEYS[1] .. string.rep('k', 20) .. i, 9000) end redis.call('SET', KEYS[1], 1)")]
+    public async Task A_write_waits_for_no_eviction_that_will_not_begin(int quotaMegabytes, string script)
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        string options = $$"""{"memoryBytes":{{quotaMegabytes << 20}},"evict":"db0"}""";
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", options));
+        const string Fill = "for i = 1, 15000 do redis.call('SET', KEYS[1] .. string.rep('k', 20) .. i, string.rep('x', 115)) end";
+        await shop.AskAsync("EVAL", Fill, "1", "{b}");
+        await PlayAsync(shop, "DBSIZE => :15000");
+
+        string reply = await shop.AskAsync("EVAL", script + " return 1", "1", "{b}");
+
+        // An expiry is no growth that a quota refuses.
+        Assert.StartsWith(script.Contains("EXPIRE", StringComparison.Ordinal) ? ":1" : "-OOM", reply, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Writes_that_wait_for_eviction_take_no_place_of_those_that_wait_for_memory_and_pause_between_tries()
+    {
+        const int Clients = 8, Tries = 20;
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        int[] tries = new int[Clients];
+        node.Leader!.ChangeAnswer = answer =>
+        {
+            for (int i = 0; i < Clients; i++)
+                if (answer.Span.IndexOf(Encoding.ASCII.GetBytes($"client{i}")) >= 0) Interlocked.Increment(ref tries[i]);
+
+            return tries.Min() >= Tries ? answer : RequestWire.Encode(Refusal.OfLimit(CommandEnd.AwaitsEviction)!);
+        };
+        long began = TimeProvider.System.GetTimestamp();
+
+        string[] replies = await Task.WhenAll(Enumerable.Range(0, Clients).Select(async i =>
+        {
+            using RespClient client = await node.ConnectAsync();
+            return await client.AskLineAsync($"GETSET key{i} client{i}");
+        }));
+
+        Assert.Equal(Enumerable.Range(0, Clients).Select(static i => $"\"client{i}\""), replies);
+        Assert.InRange(tries.Max(), Tries, 5 + (TimeProvider.System.GetElapsedTime(began) / Node.Requests.RequestLoop.PollInterval * 2));
+    }
+
+    [Fact]
     public async Task At_the_limit_of_the_node_the_largest_cache_is_evicted()
     {
         await using ApplicationCluster cluster = await StartAsync("--max-memory", "32MiB");
@@ -128,7 +196,7 @@ public sealed class LimitTests
     [InlineData("""{"rotate":true}""", "unknown here")]
     [InlineData("[]", "JSON object")]
     public void A_wrong_option_is_refused(string body, string text) => Assert.Contains(
-        text, Server.Http.Access.ApplicationRequest.Read(System.Text.Encoding.UTF8.GetBytes(body), takesPasswords: false).Wrong,
+        text, Server.Http.Access.ApplicationRequest.Read(Encoding.UTF8.GetBytes(body), takesPasswords: false).Wrong,
         StringComparison.Ordinal);
 
     /// <summary>Writes new keys with an expiry in deep pipelines, and returns their number. None may be refused.</summary>
