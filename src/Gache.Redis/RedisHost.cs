@@ -294,6 +294,9 @@ internal sealed class RedisHost : IDisposable
         if (node.Top.Sample is { } sample && Sentinel is null)
             RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
 
+        if (session.Application != 0 && node.Top.SampleOf(session.Application) is { } own && Sentinel is null)
+            RedisSampling.Count(own, session, command, args, outcome.Error, microseconds);
+
         // Searches and long reads run beside the shard, and hold no other client (P18, P20).
         bool hasHeldShard = session is { RunMicroseconds: >= SlowClientAlarm.LeastMicroseconds, HasRunAtFollower: false };
         if (hasHeldShard && command is { Group: not CommandGroup.Search })
@@ -308,8 +311,11 @@ internal sealed class RedisHost : IDisposable
     public void EndedInTransaction(in Invocation command, in CommandOutcome outcome)
     {
         CountOutcome(command.Row, command.Args, outcome);
-        node.Top.Sample?.CountKeys(command.Database, command.Row, command.Args);
-        if (outcome.Error is { } error) node.Top.Sample?.CountError(ErrorLabel.Of(command.Row.Name, error));
+        int application = Store.Databases.ApplicationOf(command.Database);
+        node.Top.SampleOf(application)?.CountKeys(command.Database, command.Row, command.Args);
+        if (outcome.Error is not { } error) return;
+        node.Top.Sample?.CountError(ErrorLabel.Of(command.Row.Name, error), application);
+        if (application != 0) node.Top.SampleOf(application)?.CountError(ErrorLabel.Of(command.Row.Name, error), application);
     }
 
     /// <summary>Disconnects slow clients that hold a part of <see cref="Answers"/>.</summary>

@@ -52,7 +52,7 @@ internal sealed class StatusSource(
     private Alarm? quotaAlarm;
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
-    private (Alarm? Alarm, string Prefixes) backlog = (null, "");
+    private (Alarm? Alarm, string Prefixes, string Applications) backlog = (null, "", "");
     private (long ListedBytes, long ColdBytes, long Reads) overflow;
     private (Alarm? Alarm, long LimitBytes) indexSpace;
     private long? leaderLostTick; // when this replica noticed the loss, so a pause of its process does not count
@@ -83,7 +83,8 @@ internal sealed class StatusSource(
             totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
             figures = (store.Revision, store.UserKeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
             isMemoryFull = space.IsFull && state.Evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
-            backlog = (space.Backlog.Alarm, IsMemoryLow(store.Bytes, SpaceOfShard) ? space.Backlog.DescribePrefixes() : "");
+            (string prefixes, string largest) = IsMemoryLow(store.Bytes, SpaceOfShard) ? space.Backlog.DescribeLargest() : ("", "");
+            backlog = (space.Backlog.Alarm, prefixes, largest);
             indexSpace = (space.Indexes.Alarm, Math.Min(space.Indexes.LimitBytes, space.MemoryBoundBytes));
             overflow = (store.Cold.ListedBytes, store.Cold.Bytes, store.Cold.BlockingReads);
             (databases, applications) = (store.DatabaseSizes(), store.ApplicationSizes());
@@ -284,7 +285,12 @@ internal sealed class StatusSource(
         if (store.Indexes?.Failure is { } index) yield return new Alarm(AlarmCode.IndexFailed, index);
         if (indexSpace.Alarm is { } ofIndexes && !shard.IsMemoryFull) yield return ofIndexes;
         if (store.HasImportMark) yield return ImportUnfinished;
-        if (DescribeMemory(figures.Bytes, shard) is { } memory) yield return memory with { KeyDetail = backlog.Prefixes };
+        if (DescribeMemory(figures.Bytes, shard) is { } memory)
+        {
+            string text = backlog.Applications.Length > 0 ? $"{memory.Text}. {backlog.Applications}" : memory.Text;
+            yield return memory with { Text = text, KeyDetail = backlog.Prefixes };
+        }
+
         if (backlog.Alarm is { } ofBacklog && !shard.IsMemoryFull && !space.IsLow) yield return ofBacklog;
         if (quotaAlarm is not null) yield return quotaAlarm;
         if (space.Answers.Alarm is { } answers) yield return answers;

@@ -10,7 +10,7 @@ using Spectre.Console;
 namespace Gache.Cli.Top;
 
 /// <summary>The command <c>gache top</c>. It shows the answer to <c>GET /top</c>: live on a terminal, otherwise once.</summary>
-internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterTarget target, int limit)
+internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterTarget target, int limit, string? application = null)
 {
     private const int DefaultRows = 10;
     private const string OpenScreen = "\e[?1049h\e[?25l\e[?7l"; // a screen of its own, without a cursor and without wrapped lines
@@ -28,14 +28,18 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
             + $"table [{DefaultRows}]", 1, TopRow.MaxRows);
         Option<TimeSpan?> wait = TimeOption.Create(
             "--wait", "For a single report: how long to wait until all key sizes are measured [10s]", Interval, TimeSpan.FromHours(1));
+        var application = new Option<string?>("--app")
+        {
+            HelpName = "NAME", Description = "Show only this application, with its own keys",
+        };
         var command = new Command(
             "top",
             "Shows hot and large keys, slow commands and clients.\n"
             + "It covers the whole cluster. On a terminal it runs until q or Ctrl-C. In a pipe, or with --json, it prints one report.");
-        cluster.AddTo(command, limit, wait).SetAction((parse, _) =>
+        cluster.AddTo(command, limit, wait, application).SetAction((parse, _) =>
         {
             if (cluster.Read(parse, out ClusterTarget target) is { } why) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, why));
-            var top = new TopCommand(terminal, clock, target, parse.GetValue(limit) ?? DefaultRows);
+            var top = new TopCommand(terminal, clock, target, parse.GetValue(limit) ?? DefaultRows, parse.GetValue(application));
             bool isLive = terminal.IsScreen && Screen.Of(terminal).Profile.Capabilities.Ansi;
             return isLive ? top.FollowAsync() : top.PrintAsync(parse.GetValue(wait) ?? DefaultWait);
         });
@@ -109,7 +113,8 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
     private async Task<(Reply Reply, TopText? Text)> AskAsync(CancellationToken cancel)
     {
         using ClusterClient client = await ClusterClient.OpenAsync(target).WaitAsync(cancel).ConfigureAwait(false);
-        Reply reply = await client.GetAsync($"/top?limit={limit}", cancel).ConfigureAwait(false);
+        string only = application is null ? "" : $"&app={Uri.EscapeDataString(application)}";
+        Reply reply = await client.GetAsync($"/top?limit={limit}{only}", cancel).ConfigureAwait(false);
         return (reply, reply.IsSuccess ? JsonText.Read<TopText?>(reply.Body, null, static report => new TopText(report)) : null);
     }
 

@@ -66,6 +66,14 @@ internal sealed class TopText
             tables = [.. tables, failed];
         }
 
+        if (report.TryGetProperty("applications", out JsonElement applications) && applications.GetArrayLength() > 0)
+        {
+            summary.Add("The keys of applications are not shown. To see them, run gache top --app NAME.");
+            string[] shares = Table("applications", ["SIZE", "CALLS/S", "% TIME", "APPLICATION"], static row =>
+                [Cell(row, "bytes"), Cell(row, "perSecond"), Cell(row, "timePercent"), Cell(row, "name")]);
+            tables = [shares, .. tables];
+        }
+
         JsonElement[] Rows(string table) => [.. report.GetProperty(table).EnumerateArray()];
 
         double Sum(string table, string field) => Rows(table).Sum(row => row.GetProperty(field).GetDouble());

@@ -76,6 +76,9 @@ internal sealed class Grant
     /// <summary>True if the client has no login.</summary>
     public bool IsAnonymous => Name == AccessDocument.Anyone;
 
+    /// <summary>True if the client may use <c>--app</c>. The node's password always may, because it can undo its own rules.</summary>
+    public bool MayActAsApplication => IsOpen || (!IsAnonymous && Application == 0 && (User.MayDoAll || Token == OfPassword.Token));
+
     /// <summary>True if the login is not valid any more.</summary>
     public bool HasEnded => hasEnded;
 

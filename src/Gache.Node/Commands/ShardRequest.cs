@@ -148,7 +148,7 @@ internal sealed class ShardRequest : StoreRequest
         keys.Limits = Parts.Limits;
         trace = Parts.Monitor.IsOn ? new ScriptTrace(Parts.Monitor) : null;
         var replies = ReplyBuffer.Borrow(share, keys);
-        Action<int, RespArgs>? countKeys = Parts.Top?.Sample?.OnScriptCall;
+        Action<int, RespArgs>? countKeys = Parts.Top?.OnScriptCall;
         var context = new CommandContext(keys, replies)
         {
             OnScriptCall = trace is null ? countKeys : countKeys + trace.Add, DescribeNode = Parts.DescribeNode,

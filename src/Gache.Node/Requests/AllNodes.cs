@@ -95,6 +95,9 @@ internal enum NodeQuestion : byte
 
     /// <summary>Forgets the slow commands of one application.</summary>
     ResetApplicationSlowLog = 98,
+
+    /// <summary>Like <see cref="Top"/>, for one application.</summary>
+    ApplicationTop = 104,
 }
 
 /// <summary>One node's reply to a question.</summary>

@@ -1,5 +1,7 @@
 using Gache.Node.Alarms;
 using Gache.Node.Requests;
+using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Node.Top;
 
@@ -14,38 +16,52 @@ internal sealed class ClusterTop
     private readonly ClusterAlarms alarms;
     private readonly AllNodes nodes;
     private readonly Router router;
-    private Task<TopReport>? round;
+    private readonly Dictionary<int, Task<TopReport>> rounds = [];
 
     /// <summary>Creates it, and lets this node reply to the others.</summary>
     public ClusterTop(NodeTop own, ClusterAlarms alarms, AllNodes nodes, Router router)
     {
         (this.own, this.alarms, this.nodes, this.router) = (own, alarms, nodes, router);
         nodes.ReplyTo(NodeQuestion.Top, _ => own.Report().Encode());
+        nodes.ReplyTo(NodeQuestion.ApplicationTop, body =>
+            new ByteReader(body.Span).ReadUInt32() is > 0 and <= Databases.MaxApplication and var id
+                ? own.Of((int)id).Report().Encode()
+                : default);
     }
 
     /// <summary>Returns the report of the cluster. If some node has only just begun to sample, that takes a second.</summary>
-    public Task<TopReport> GatherAsync()
+    /// <param name="application">The id of an application to report alone, or 0. The caller checks the rights.</param>
+    public Task<TopReport> GatherAsync(int application)
     {
-        lock (gate) return round is { IsCompleted: false } ? round : round = RunRoundAsync();
+        lock (gate)
+        {
+            foreach ((int id, Task<TopReport> ended) in rounds)
+                if (ended.IsCompleted) rounds.Remove(id);
+
+            return rounds.GetValueOrDefault(application) ?? (rounds[application] = RunRoundAsync(application));
+        }
     }
 
-    private async Task<TopReport> RunRoundAsync()
+    private async Task<TopReport> RunRoundAsync(int application)
     {
-        Task<TopSlowCall[]> slow = own.ReadSlowLog();
+        Task<TopSlowCall[]> slow = own.ReadSlowLog(application);
         Task<AlarmReport> raised = alarms.GatherAsync();
-        TopReport report = await AskAsync().ConfigureAwait(false);
+        TopReport report = await AskAsync(application).ConfigureAwait(false);
         if (report.Sampled < ShortestSample)
         {
             await Task.Delay(ShortestSample - report.Sampled, router.Time).ConfigureAwait(false);
-            report = await AskAsync().ConfigureAwait(false);
+            report = await AskAsync(application).ConfigureAwait(false);
         }
 
         return report with { SlowLog = await slow.ConfigureAwait(false), Alarms = (await raised.ConfigureAwait(false)).Alarms };
     }
 
-    private async Task<TopReport> AskAsync()
+    private async Task<TopReport> AskAsync(int application)
     {
-        NodeReply[] replies = await nodes.AskAsync(NodeQuestion.Top).ConfigureAwait(false);
+        var body = new ByteWriter();
+        if (application != 0) body.WriteUInt32((uint)application);
+        NodeQuestion question = application == 0 ? NodeQuestion.Top : NodeQuestion.ApplicationTop; // an older node ignores the body
+        NodeReply[] replies = await nodes.AskAsync(question, body.WrittenMemory).ConfigureAwait(false);
         await router.Yield(); // this thread reads from a peer
         var reports = new List<TopReport>();
         SortedSet<string> missing = nodes.AddressesWith(replies);

@@ -1,9 +1,12 @@
+using System.Collections.Concurrent;
 using System.Text;
+using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -13,7 +16,8 @@ namespace Gache.Node.Top;
 /// <param name="address">This node's API address.</param>
 /// <param name="router">Has the clock, and the slots that this node must not serve.</param>
 /// <param name="shard">Returns this node's shard; null while it starts.</param>
-internal sealed class NodeTop(string address, Router router, Func<IShard?> shard)
+/// <param name="application">The id of the application that it samples; 0 for the whole node, with the keys of ordinary users.</param>
+internal sealed class NodeTop(string address, Router router, Func<IShard?> shard, int application = 0)
 {
     /// <summary>Sampling ends this long after the last report.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(10);
@@ -28,20 +32,40 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
     private static readonly TimeSpan BetweenSlices = TimeSpan.FromMilliseconds(8);
 
     private readonly Lock gate = new();
+    private readonly ConcurrentDictionary<int, NodeTop> ofApplications = new();
     private volatile RequestSample? sample;
     private volatile SizeCensus? sizes;
     private RequestSample? earlier;
     private Task measuring = Task.CompletedTask;
     private long lastAsked;
+    private int leases; // of this object, and of those for its applications
 
     /// <summary>Counts requests; null while nobody looks.</summary>
     public RequestSample? Sample => sample;
 
-    /// <summary>Each protocol adds a function that lists its open connections, before the node listens.</summary>
-    public List<Func<IEnumerable<TopRow>>> Connections { get; } = [];
+    /// <summary>Counts the keys of a command that a script calls in a database; null while nobody looks.</summary>
+    public Action<int, RespArgs>? OnScriptCall => Volatile.Read(ref leases) == 0 ? null : field ??= (database, args) =>
+    {
+        if (CommandTable.Find(args.Span(0)) is { } row) SampleOf(Databases.ApplicationOf(database))?.CountKeys(database, row, args);
+    };
 
-    /// <summary>Reads the slow logs of all nodes.</summary>
-    public Func<Task<TopSlowCall[]>> ReadSlowLog { get; set; } = static () => Task.FromResult<TopSlowCall[]>([]);
+    /// <summary>Before the node listens, each protocol adds a function that lists an application's connections, or all for 0.</summary>
+    public List<Func<int, IEnumerable<TopRow>>> Connections { get; private init; } = [];
+
+    /// <summary>Reads the slow logs of all nodes: the entries of an application, or all for 0.</summary>
+    public Func<int, Task<TopSlowCall[]>> ReadSlowLog { get; set; } = static _ => Task.FromResult<TopSlowCall[]>([]);
+
+    /// <summary>The object for the whole node, if this one samples an application.</summary>
+    private NodeTop? Parent { get; init; }
+
+    /// <summary>Returns the object that samples an application. For 0, that is this one.</summary>
+    public NodeTop Of(int id) => id == 0 ? this : ofApplications.GetOrAdd(id, new NodeTop(address, router, shard, id)
+    {
+        Connections = Connections, Parent = this,
+    });
+
+    /// <summary>Returns the sample with the keys of an application, or of ordinary users for 0; null while nobody looks.</summary>
+    public RequestSample? SampleOf(int id) => id == 0 ? sample : ofApplications.TryGetValue(id, out NodeTop? one) ? one.sample : null;
 
     /// <summary>Returns what is known now, and starts or prolongs the sampling. It never waits for the replica.</summary>
     public TopReport Report()
@@ -49,9 +73,10 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
         IShard? led = shard() is { Status.Role: ReplicaRole.Leader } own ? own : null;
         RequestSample[] samples = Renew(led);
         TimeSpan sampled = router.Time.GetElapsedTime(samples[0].Began);
-        TopRow[] commands = [.. RatesOf(static one => one.Commands)], open = [.. Connections.SelectMany(static list => list())];
+        TopRow[] commands = [.. RatesOf(static one => one.Commands)], open = [.. Connections.SelectMany(list => list(application))];
+        ReplicaStatus? whole = application == 0 ? led?.Status : null;
         var total = new TopFigures(
-            Requests: commands.Sum(static row => row.Figures.Requests), Count: open.Length, Bytes: led?.Status.ColdBytes ?? 0);
+            Requests: commands.Sum(static row => row.Figures.Requests), Count: open.Length, Bytes: whole?.ColdBytes ?? 0);
         var report = new TopReport
         {
             Sampled = sampled,
@@ -60,6 +85,9 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
             Commands = TopRow.Heaviest(commands),
             Errors = TopRow.Heaviest(RatesOf(static one => one.Errors)),
             Clients = TopRow.Heaviest(RatesOf(static one => one.Clients).Concat(open)),
+            BusyApplications = TopRow.Heaviest(RatesOf(static one => one.Applications)),
+            LargeApplications = TopRow.Heaviest((whole?.Applications ?? ApplicationSize.None).Select(static one => new TopRow(
+                TopReport.NameOf(one.Key, new byte[sizeof(int)]).ToArray(), new(Count: one.Value.Keys, Bytes: one.Value.Bytes)))),
         };
         if (led?.Status is not { } status || sizes is not { } census) return report;
         return census.AddTo(report) with { Shard = status.Shard.ToString(), Term = status.Term };
@@ -76,7 +104,9 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
             RequestSample? present = router.Time.GetElapsedTime(lastAsked) < LongestGap ? sample : null;
             lastAsked = router.Time.GetTimestamp();
             if (sample is null) _ = EndLaterAsync();
-            if (present is null || router.Time.GetElapsedTime(present.Began) >= Window) (earlier, present) = (present, new(lastAsked));
+            if (present is null || router.Time.GetElapsedTime(present.Began) >= Window)
+                (earlier, present) = (present, new(lastAsked, application));
+
             sample = present;
             if (led is null) sizes = null;
             else if (measuring.IsCompleted) measuring = MeasureAsync(led);
@@ -86,6 +116,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
 
     private async Task EndLaterAsync()
     {
+        Interlocked.Increment(ref (Parent ?? this).leases);
         for (TimeSpan left = Lease; left > TimeSpan.Zero;)
         {
             await Task.Delay(left + BetweenSlices, router.Time).ConfigureAwait(false);
@@ -95,12 +126,14 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
                 if (left <= TimeSpan.Zero) (sample, earlier, sizes) = (null, null, null);
             }
         }
+
+        Interlocked.Decrement(ref (Parent ?? this).leases);
     }
 
     /// <summary>Walks through the store once, and rests. Reports show the first walk as it goes, and a later one at its end.</summary>
     private async Task MeasureAsync(IShard own)
     {
-        var census = new SizeCensus();
+        var census = new SizeCensus(application);
         var slice = new SizeSlice();
         SizeCensus shown = sizes ??= census;
         await router.Yield(); // the caller holds the lock

@@ -6,7 +6,8 @@ namespace Gache.Node.Top;
 
 /// <summary>Counts the requests of a node during a few seconds: by key, by command and by client.</summary>
 /// <param name="began">The timestamp of its start.</param>
-internal sealed class RequestSample(long began)
+/// <param name="application">The id of the application whose keys it counts; 0 for those of ordinary users.</param>
+internal sealed class RequestSample(long began, int application = 0)
 {
     /// <summary>Only so many keys of one command are counted, because its thread serves other clients, too.</summary>
     private const int MaxKeysOfCommand = 256;
@@ -26,11 +27,8 @@ internal sealed class RequestSample(long began)
     /// <summary>The requests and their run time by <see cref="ClientLabel"/>.</summary>
     public HeavyHitters Clients { get; } = new();
 
-    /// <summary>Counts the keys of a command that a script calls in a database.</summary>
-    public Action<int, RespArgs> OnScriptCall => field ??= (database, args) =>
-    {
-        if (CommandTable.Find(args.Span(0)) is { } row) CountKeys(database, row, args);
-    };
+    /// <summary>The requests and their run time by the <see cref="TopReport.NameOf">id</see> of their application.</summary>
+    public HeavyHitters Applications { get; } = new();
 
     /// <summary>Counts a request that was answered.</summary>
     /// <param name="command">A short name that does not come from the client.</param>
@@ -45,13 +43,23 @@ internal sealed class RequestSample(long began)
         Clients.Add(client, new TopFigures(Requests: 1, Microseconds: runMicroseconds));
     }
 
+    /// <summary>Counts the same request for its application, unless the sample is that application's own.</summary>
+    public void CountApplication(int id, long runMicroseconds)
+    {
+        if (id == application) return;
+        Applications.Add(TopReport.NameOf(id, stackalloc byte[sizeof(int)]), new TopFigures(Requests: 1, Microseconds: runMicroseconds));
+    }
+
     /// <summary>Counts an error of a request that <see cref="CountRequest"/> counts, too.</summary>
-    public void CountError(ErrorLabel error) => Errors.Add(error.Encode(), new TopFigures(Requests: 1));
+    /// <param name="error">The error. Its text may hold data, so only the sample of its own application keeps that.</param>
+    /// <param name="of">The application of the request, or 0.</param>
+    public void CountError(ErrorLabel error, int of = 0) =>
+        Errors.Add((of == application ? error : error with { Text = "" }).Encode(), new TopFigures(Requests: 1));
 
     /// <summary>Counts a use of a key. Long keys count by their beginning, which bounds the memory.</summary>
     public void CountKey(int database, ReadOnlyMemory<byte> name, bool isWrite)
     {
-        if (Databases.ApplicationOf(database) != 0) return; // other users read the report
+        if (Databases.ApplicationOf(database) != application) return; // other users read the report
         if (name.Length > Databases.MaxNameBytes(database) || ReservedKeys.IsReserved(name.Span)) return;
         ReadOnlySpan<byte> key = Databases.KeyOf(database, name).Span;
         Keys.Add(key[..Math.Min(key.Length, StoreLimits.MaxKeyBytes)], new TopFigures(Requests: 1, Writes: isWrite ? 1 : 0));

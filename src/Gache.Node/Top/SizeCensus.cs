@@ -5,7 +5,8 @@ using Gache.Store.Scans;
 namespace Gache.Node.Top;
 
 /// <summary>Finds the large keys and prefixes in the slices of one walk through a store. Any thread may use it.</summary>
-internal sealed class SizeCensus
+/// <param name="application">The id of the application whose keys it counts; 0 for those of ordinary users.</param>
+internal sealed class SizeCensus(int application = 0)
 {
     private readonly Lock gate = new();
     private readonly TopFigures[] databases = new TopFigures[Databases.Count];
@@ -23,7 +24,8 @@ internal sealed class SizeCensus
             for (int i = 0; i < slice.Count; i++)
             {
                 (ReadOnlyMemory<byte> key, long bytes, CollectionSize size) = slice[i];
-                if (Databases.Of(key.Span) is var database and >= 0 and < Databases.Count) Add(database, key.Span, bytes, size);
+                int database = Databases.Of(key.Span);
+                if (Databases.ApplicationOf(database) == application) Add(Databases.NumberOf(database), key.Span, bytes, size);
             }
 
             slots = slice.FinishedSlots;

@@ -19,7 +19,15 @@ internal static class TopJson
     /// <param name="report">The report of all nodes.</param>
     /// <param name="grant">The user's rights.</param>
     /// <param name="limit">The most rows of a table. Nodes and databases are complete.</param>
-    public static ByteWriter Write(TopReport report, Grant grant, int limit) => JsonText.ObjectLine(JsonText.Options, 4_096, json =>
+    /// <param name="nameOf">Returns the name of the application with an id; null if there is none.</param>
+    public static ByteWriter Write(TopReport report, Grant grant, int limit, Func<int, string?>? nameOf = null) =>
+        JsonText.ObjectLine(JsonText.Options, 4_096, json =>
+        {
+            WriteTables(json, report, grant, limit);
+            WriteApplications(json, report, limit, nameOf);
+        });
+
+    private static void WriteTables(Utf8JsonWriter json, TopReport report, Grant grant, int limit)
     {
         bool seesAll = grant.ForAll(Rights.Read, []) is not null;
         json.WriteNumber("seconds", Math.Round(report.Sampled.TotalSeconds, 1));
@@ -44,7 +52,24 @@ internal static class TopJson
 
         // Rights are given for prefixes. So the right to a name is also that to all keys that begin with it.
         bool MayRead(TopRow row) => grant.For(Rights.Read, Databases.NameOf(row.Name)) is not null;
-    });
+    }
+
+    /// <summary>An application ranks by its share of a shard's time or of all memory, whichever is larger.</summary>
+    private static void WriteApplications(Utf8JsonWriter json, TopReport report, int limit, Func<int, string?>? nameOf)
+    {
+        double allBytes = Math.Max(1, report.Databases.Concat(report.LargeApplications).Sum(static row => row.Figures.Bytes));
+        IEnumerable<KeyValuePair<int, TopFigures>> sums = report.BusyApplications.Concat(report.LargeApplications)
+            .AggregateBy(TopReport.ApplicationOf, default(TopFigures), static (sum, row) => sum.Plus(row.Figures))
+            .OrderByDescending(one => Math.Max(one.Value.Microseconds / 1_000_000, one.Value.Bytes / allBytes));
+        WriteAll(json, "applications", sums.Take(limit), (writer, one) =>
+        {
+            writer.WriteString("name", nameOf?.Invoke(one.Key) ?? "(removed)");
+            writer.WriteNumber("keys", one.Value.Count);
+            writer.WriteNumber("bytes", one.Value.Bytes);
+            WriteRate(writer, "timePercent", one.Value.Microseconds / 10_000);
+            WriteRate(writer, "perSecond", one.Value.Requests);
+        });
+    }
 
     /// <summary>Returns false for a prefix of a single key, and for one whose keys all have a longer prefix.</summary>
     private static bool IsGroup(TopRow prefix, TopRow[] all) => prefix.Figures.Count > 1 && !all.Any(other =>
@@ -149,7 +174,7 @@ internal static class TopJson
 
     private static void WriteName(Utf8JsonWriter json, ReadOnlySpan<byte> field, TopRow row)
     {
-        json.WriteNumber("db", Databases.Of(row.Name));
+        json.WriteNumber("db", Databases.NumberOf(Databases.Of(row.Name)));
         JsonBytes.Write(json, field, Databases.NameOf(row.Name));
     }
 

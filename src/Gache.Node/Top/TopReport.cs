@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Gache.Node.Alarms;
 using Gache.Primitives;
 using Gache.Store.Slots;
@@ -55,6 +56,12 @@ internal sealed record TopReport
     /// <summary>The largest prefixes of stored keys.</summary>
     public TopRow[] Prefixes { get; init; } = [];
 
+    /// <summary>The requests and their run time by the <see cref="NameOf">id</see> of their application.</summary>
+    public TopRow[] BusyApplications { get; init; } = [];
+
+    /// <summary>The keys and their memory by the <see cref="NameOf">id</see> of their application.</summary>
+    public TopRow[] LargeApplications { get; init; } = [];
+
     /// <summary>The last slow commands of all nodes, the last minute first. They are not encoded.</summary>
     public TopSlowCall[] SlowLog { get; init; } = [];
 
@@ -63,6 +70,16 @@ internal sealed record TopReport
 
     /// <summary>The API addresses of nodes that gave no report. They are not encoded.</summary>
     public string[] Missing { get; init; } = [];
+
+    /// <summary>Writes the name of an application's row, which is its id, into four bytes. Returns them.</summary>
+    public static ReadOnlySpan<byte> NameOf(int application, Span<byte> name)
+    {
+        BinaryPrimitives.WriteInt32LittleEndian(name, application);
+        return name;
+    }
+
+    /// <summary>Returns the id in the name of an application's row; 0 if it is malformed.</summary>
+    public static int ApplicationOf(TopRow row) => BinaryPrimitives.TryReadInt32LittleEndian(row.Name, out int id) ? id : 0;
 
     /// <summary>Adds up the reports of nodes. If two of them believe that they lead a shard, the later leader's sizes count.</summary>
     public static TopReport Sum(IReadOnlyList<TopReport> all)
@@ -81,6 +98,8 @@ internal sealed record TopReport
             Databases = TopRow.Heaviest(leaders.SelectMany(static one => one.Databases)),
             LargeKeys = TopRow.Heaviest(large.DistinctBy(static row => row.Name, ByteKeys.Instance)), // its slot may have moved
             Prefixes = TopRow.Heaviest(leaders.SelectMany(static one => one.Prefixes)),
+            BusyApplications = TopRow.Heaviest(all.SelectMany(static one => one.BusyApplications)),
+            LargeApplications = TopRow.Heaviest(leaders.SelectMany(static one => one.LargeApplications)),
         };
     }
 
@@ -96,6 +115,9 @@ internal sealed record TopReport
             LargeKeys = ReadRows(ref reader), Prefixes = ReadRows(ref reader),
         };
         if (reader.Remaining > 0) report = report with { Errors = ReadRows(ref reader) };
+        if (reader.Remaining > 0)
+            report = report with { BusyApplications = ReadRows(ref reader), LargeApplications = ReadRows(ref reader) };
+
         return reader.IsValid && report.Databases.All(static row => row.Name.Length == 1) ? report : null;
     }
 
@@ -107,7 +129,8 @@ internal sealed record TopReport
         writer.WriteText(Shard);
         writer.WriteUInt64(Term);
         writer.WriteUInt16((ushort)MeasuredSlots);
-        foreach (TopRow[] rows in (TopRow[][])[Nodes, HotKeys, Commands, Clients, Databases, LargeKeys, Prefixes, Errors])
+        TopRow[][] applications = BusyApplications.Length + LargeApplications.Length > 0 ? [BusyApplications, LargeApplications] : [];
+        foreach (TopRow[] rows in (TopRow[][])[Nodes, HotKeys, Commands, Clients, Databases, LargeKeys, Prefixes, Errors, .. applications])
         {
             writer.WriteByte((byte)rows.Length);
             foreach (TopRow row in rows)

@@ -173,9 +173,7 @@ internal sealed class RedisLogin(
         if (Identify(out Grant grant) is { } error) return error;
         Permit own = grant.Present; // it ends if the rights shrink after the check
         if (grant.IsAnonymous) return "NOPERM only a client that has logged in may act as an application";
-        bool hasNodePassword = grant.Token == Grant.OfPassword.Token; // it can always undo its own rules
-        if (!grant.IsOpen && (grant.Application != 0 || !(grant.User.MayDoAll || hasNodePassword)))
-            return "NOPERM only an administrator whom no rule restricts may act as an application";
+        if (!grant.MayActAsApplication) return "NOPERM only an administrator whom no rule restricts may act as an application";
         if (logins?.Keeper.Rules?.FindApplication(application) is not { } wanted || grant.IsOpen)
             return "ERR no application has this name (gache app list)";
         var loan = new BorrowedLogin(own, wanted);

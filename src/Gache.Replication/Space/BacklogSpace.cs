@@ -3,6 +3,7 @@ using Gache.Store;
 using Gache.Store.Admission;
 using Gache.Store.Backlogs;
 using Gache.Store.Eviction;
+using Gache.Store.Scans;
 
 namespace Gache.Replication.Space;
 
@@ -12,9 +13,11 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     private const long LeastDiskReserveBytes = 1 << 20;
     private const long LeastWorkerBytes = 8 << 20; // beside a tenth of the backlog, which workers may add on a short disk
     private const long EstimateEveryTicks = 1_000;
+    private const int MaxNames = 3;
+    private const double LeastNamedShare = 0.05; // of all applications together
 
     private readonly KeyValueStore store = state.Store;
-    private (long Tick, string Text)? prefixes;
+    private (long Tick, (string, string) Texts)? largest;
     private long? bytesWhenDiskGotShort;
 
     /// <summary>The keys that may pile up. The list in the log goes first: it stays in force while their values need it.</summary>
@@ -57,16 +60,28 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     /// <summary>True if all live members still have the part of the log's reserve that a group may take.</summary>
     private bool HasDiskReserve => space.IsLow && !space.IsFull && space.MaxGroupBytes >= LeastDiskReserveBytes;
 
-    /// <summary>Returns a sentence with the largest key prefixes, or an empty one. Call this only if the step has the store.</summary>
-    public string DescribePrefixes()
+    /// <summary>Names the largest key prefixes and applications, if any. Call this only if the step has the store.</summary>
+    public (string Prefixes, string Applications) DescribeLargest()
     {
-        if (prefixes is { } last && state.Since(last.Tick) < EstimateEveryTicks) return last.Text;
-        IReadOnlyList<(string Prefix, double Share)> largest = LargestPrefixes.Estimate(store);
-        string list = string.Join(", ", largest.Select(static one => $"{one.Prefix} (about {Percent(one.Share)})"));
-        string others = Percent(Math.Max(0, 1 - largest.Sum(static one => one.Share)));
-        prefixes = (state.NowTick, list.Length == 0 ? "" : $"The largest key prefixes are {list}. Other keys have about {others}");
-        return prefixes.Value.Text;
+        if (largest is { } last && state.Since(last.Tick) < EstimateEveryTicks) return last.Texts;
+        IReadOnlyDictionary<int, ApplicationSize> sizes = store.ApplicationSizes();
+        double ofApplications = sizes.Values.Sum(static one => one.Bytes);
+        double all = Math.Max(1, Math.Max(ofApplications, store.EstimateSlotBytes().Sum()));
+        IEnumerable<string> names = sizes.OrderByDescending(static one => one.Value.Bytes).ThenBy(static one => one.Key).Take(MaxNames)
+            .Select(one => $"{store.Applications.Find(one.Key)?.Name ?? "a removed one"} (about {Percent(one.Value.Bytes / all)})");
+        string applications = ofApplications / all < LeastNamedShare ? ""
+            : $"The largest applications are {string.Join(", ", names)}. To see their keys, run gache top --app NAME";
+        largest = (state.NowTick, (ofApplications > all / 2 ? "" : DescribePrefixes(), applications));
+        return largest.Value.Texts;
+    }
 
-        static string Percent(double share) => FormattableString.Invariant($"{100 * share:F0} %");
+    private static string Percent(double share) => FormattableString.Invariant($"{100 * share:F0} %");
+
+    private string DescribePrefixes()
+    {
+        IReadOnlyList<(string Prefix, double Share)> prefixes = LargestPrefixes.Estimate(store);
+        string list = string.Join(", ", prefixes.Select(static one => $"{one.Prefix} (about {Percent(one.Share)})"));
+        string others = Percent(Math.Max(0, 1 - prefixes.Sum(static one => one.Share)));
+        return list.Length == 0 ? "" : $"The largest key prefixes are {list}. Other keys have about {others}";
     }
 }

@@ -86,7 +86,8 @@ internal sealed partial class Dispatcher
         backups = new BackupEndpoint(settings, new BackupRelay(peers, router), node.Clients, time => router.Cluster?.HoldMoves(time));
         operators = new OperatorEndpoints(new OperatorForwarding(router), router.Leaders);
         many = new ManyEndpoints(settings, router, node);
-        top = new TopPage(new ClusterTop(node.Top, node.ClusterAlarms, node.AllNodes, node.Router), collections, node.Clients);
+        var tops = new ClusterTop(node.Top, node.ClusterAlarms, node.AllNodes, node.Router);
+        top = new TopPage(tops, collections, node.Clients, () => node.Access?.Rules?.Document);
         node.Top.Connections.Add(counters.Sampling.Connections);
         help = new HelpPage(settings);
         applications = new ApplicationEndpoint(node);

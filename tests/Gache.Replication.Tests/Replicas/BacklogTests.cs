@@ -37,6 +37,23 @@ public sealed class BacklogTests
     }
 
     [Fact]
+    public void The_alarm_blames_no_small_prefix_if_an_application_fills_the_memory()
+    {
+        using Room room = Start(voters: 1, "none");
+        for (int i = 0; i < 30; i++) room.Write($"session:{i}", 6_000);
+        for (int i = 0; room.Leader.Store.Bytes < LimitBytes / 10 * 9; i++, room.Tick(5))
+        {
+            byte[] key = Store.Databases.KeyOf(Store.Databases.Of(1, 0), Encoding.UTF8.GetBytes($"cart:{i}")).ToArray();
+            Assert.Null(room.Answered(room.Leader.Replica.WriteAsync(Command.EncodeSet(key, new byte[6_000])).AsTask()).Refusal);
+        }
+
+        room.Tick(2_000);
+        Alarm memory = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.MemoryLow);
+        Assert.Contains("gache top --app", memory.Text, StringComparison.Ordinal);
+        Assert.Empty(memory.KeyDetail);
+    }
+
+    [Fact]
     public void Listed_keys_are_refused_while_the_disk_of_a_follower_still_has_room_for_their_drain()
     {
         using Room room = Start(voters: 3, "queue:");

@@ -213,6 +213,7 @@ public sealed class DocumentedRequestsTests
     {
         TopRow[] rows = [new([1], new TopFigures(Requests: 1.5, Count: 2, Kind: ValueKind.Set))];
         var report = new TopReport { HotKeys = rows, Commands = rows, Databases = rows, LargeKeys = rows, Prefixes = rows };
+        report = report with { BusyApplications = rows };
         return TopJson.Write(report with { Errors = rows, SlowLog = [new(1, 1, "GET", [0xff], "")] }, Grant.Open, 1).Written.ToArray();
     }
 

@@ -89,7 +89,7 @@ public sealed class TopTests
         await redis.AskLinesAsync(
             $"AUTH root {SecuredNode.TokenOf("root")}", "SELECT 2", $"SADD app:secret:set {new string('m', 200)}",
             "SET app:secret:text v EX 1000", $"HSET app:ann:hash field {new string('v', 100)}", "SET app:ann:1 v");
-        node.Host.Parts.Top.ReadSlowLog = static () => Task.FromResult<TopSlowCall[]>([new(1, 1, "GET", "secret"u8.ToArray(), "")]);
+        node.Host.Parts.Top.ReadSlowLog = static _ => Task.FromResult<TopSlowCall[]>([new(1, 1, "GET", "secret"u8.ToArray(), "")]);
 
         JsonElement all = await AskAsync("root"), some = await AskAsync("ann");
 

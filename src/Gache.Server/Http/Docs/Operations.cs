@@ -769,7 +769,7 @@ internal static class Operations
             [], "ADDRESS/metrics"),
         .. Read("/top", Rights.Observe, Health, "Find hot and large keys, slow commands and clients", QueryParameters.OfTop,
             [new(200, "the statistics of all nodes. The first request takes one second, because it collects samples", TopFields.Report)],
-            [ParameterUnknown, ParameterAmbiguous, ParameterMalformed], "ADDRESS/top"),
+            [ParameterUnknown, ParameterAmbiguous, ParameterMalformed, UserUnknown], "ADDRESS/top"),
         .. Read("/", Rights.None, Documents, "Show short usage examples for curl", [],
             [new(200, "a page", new Content(Plain, "the examples"))], [], "ADDRESS/"),
         .. Read("/openapi.json", Rights.None, Documents, "Get this API description as OpenAPI JSON", [],

@@ -52,7 +52,10 @@ internal static class TopFields
             new("user", "string", "the login"), new("name", "string", "from CLIENT SETNAME"),
             new("library", "string", "from CLIENT SETINFO or User-Agent"), Connections,
             new("blocked", "integer", "the number of connections that are waiting in a blocking command"), Rate,
-            new("timePercent", Real, "the run time of the client's Redis commands, as a percentage of one shard's time")));
+            new("timePercent", Real, "the run time of the client's Redis commands, as a percentage of one shard's time")),
+        Table("applications", "the applications that take the most time or memory; empty with the parameter app",
+            new("name", "string", "the application"), Keys, Bytes, Rate,
+            new("timePercent", Real, "the run time of its commands, as a percentage of one shard's time")));
 
     private static Field Table(string name, string words, params Field[] columns) =>
         new(name, "array", words) { IsRequired = true, Item = new("", "object", "a row") { Fields = columns } };

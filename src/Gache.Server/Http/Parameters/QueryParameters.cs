@@ -111,6 +111,12 @@ internal static class QueryParameters
 
     public static readonly Parameter RequiredPrefix = Prefix with { IsRequired = true };
 
+    public static readonly Parameter TopApplication = new("app", Place.Query, "string",
+        "reports only this application, with its own keys. This needs an administrator whom no rule restricts")
+    {
+        Example = "shop",
+    };
+
     public static readonly Parameter Cursor = new("cursor", Place.Query, "string",
         "the cursor from the previous response, to continue where that response ended");
 
@@ -338,7 +344,10 @@ internal static class QueryParameters
 
     /// <summary>The parameters of <c>/top</c>.</summary>
     public static IReadOnlyList<Parameter> OfTop { get; } =
-        [Limit with { Words = $"the maximum number of rows in each table; the default is {DefaultTopLimit}", Maximum = TopRow.MaxRows }];
+    [
+        Limit with { Words = $"the maximum number of rows in each table; the default is {DefaultTopLimit}", Maximum = TopRow.MaxRows },
+        TopApplication,
+    ];
 
     /// <summary>The parameters of <c>/cluster</c>.</summary>
     public static IReadOnlyList<Parameter> OfCluster { get; } = [ShownBy];

@@ -38,8 +38,9 @@ internal sealed class HttpSampling
         }
     }
 
-    /// <summary>Lists the open connections.</summary>
-    public IEnumerable<TopRow> Connections() => open.Select(static one => new TopRow(one.Key.Last, new TopFigures(Count: 1)));
+    /// <summary>Lists the open connections. None belongs to an application, because each request has its own login.</summary>
+    public IEnumerable<TopRow> Connections(int application) =>
+        application != 0 ? [] : open.Select(static one => new TopRow(one.Key.Last, new TopFigures(Count: 1)));
 
     /// <summary>Serves a connection, and lists it meanwhile.</summary>
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate http)

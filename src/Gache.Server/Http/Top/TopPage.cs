@@ -14,7 +14,8 @@ namespace Gache.Server.Http.Top;
 /// <param name="cluster">Asks all nodes.</param>
 /// <param name="answers">The budget of answers that are being sent.</param>
 /// <param name="clients">Cuts off slow readers if the budget is used up.</param>
-internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClients clients)
+/// <param name="users">Returns the users and applications; null if there are none.</param>
+internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClients clients, Func<AccessDocument?> users)
 {
     /// <summary>The path.</summary>
     public const string Path = "/top";
@@ -25,16 +26,27 @@ internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClient
         if (Page.RefuseUnlessRead(context) is { } refused) return refused;
         int limit = QueryParameters.DefaultTopLimit;
         var parameters = new QueryReader(query, HttpMethods.Get, Path, QueryParameters.OfTop);
-        while (parameters.Read()) limit = (int)parameters.Number;
-        return parameters.Wrong is { } wrong
-            ? ProblemAnswer.SendAsync(context, wrong, parameters.Detail)
-            : SendAsync(context, grant, permit, limit);
+        string? name = null;
+        while (parameters.Read())
+        {
+            if (ReferenceEquals(parameters.Parameter, QueryParameters.TopApplication)) name = parameters.Text.ToString();
+            else limit = (int)parameters.Number;
+        }
+
+        if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
+        if (name is null) return SendAsync(context, grant, permit, limit, application: 0);
+        if (!grant.MayActAsApplication)
+            return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden, "only an administrator whom no rule restricts may use --app");
+
+        return users()?.FindApplication(name) is { } found
+            ? SendAsync(context, Grant.Administrator, permit, limit, found.Id)
+            : ProblemAnswer.SendAsync(context, ProblemTable.UserUnknown, "there is no application with this name. Run gache app list");
     }
 
-    private async Task SendAsync(HttpContext context, Grant grant, Permit permit, int limit)
+    private async Task SendAsync(HttpContext context, Grant grant, Permit permit, int limit, int application)
     {
         long began = RequestTime.Now;
-        TopReport report = await cluster.GatherAsync().WaitAsync(context.RequestAborted).ConfigureAwait(false);
+        TopReport report = await cluster.GatherAsync(application).WaitAsync(context.RequestAborted).ConfigureAwait(false);
         RequestTime.Note(context, RequestTime.Spent.ByClient, began); // the first sample takes a second, which is not a slow request
         if (!await permit.HoldsAsync().ConfigureAwait(false))
         {
@@ -42,7 +54,7 @@ internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClient
             return;
         }
 
-        ByteWriter body = TopJson.Write(report, grant, limit);
+        ByteWriter body = TopJson.Write(report, grant, limit, id => users()?.FindApplication(id)?.Name);
         using var share = new BudgetShare(answers);
         if (!share.TryGrow(body.Length))
         {
