@@ -1,0 +1,115 @@
+using System.Net;
+using Gache.EndToEnd.Harness;
+using Xunit;
+using static Gache.Server.Tests.Applications.ApplicationCluster;
+
+namespace Gache.Server.Tests.Applications;
+
+/// <summary>Several applications are at their limits at once, and the others notice nothing (P10).</summary>
+public sealed class NeighbourTests
+{
+    private const int MaxConnections = 20;
+    private const int KeysOfBatch = 50;
+    private const int BatchesToFill = 80; // of each cache: 40 MB, and both together have more than the two shards hold
+
+    private static readonly string Payload = new('p', 10_000);
+
+    [Fact]
+    public async Task Beside_a_full_quota_a_leak_and_full_caches_a_fourth_application_gets_no_error_and_workers_lose_no_job()
+    {
+        await using ApplicationCluster cluster = await StartAsync("--max-memory", "32MiB");
+        string shop = await cluster.AddAsync("shop", """{"memoryBytes":1048576}"""), blog = await cluster.AddAsync("blog");
+        string leaky = await cluster.AddAsync("leaky", $$"""{"connections":{{MaxConnections}}}""");
+        RespClient[] caches =
+        [
+            await cluster.LogInAsync(0, await cluster.AddAsync("pages", """{"evict":"db0"}""")),
+            await cluster.LogInAsync(1, await cluster.AddAsync("images", """{"evict":"db0"}""")),
+        ];
+        RespClient producer = await cluster.LogInAsync(1, shop);
+        List<string> accepted = [];
+        int[] batches = new int[caches.Length];
+
+        await ProduceAsync(producer, accepted);
+        Assert.InRange(accepted.Count, 80, 110);
+        for (int i = 0; i < 2 * MaxConnections; i++) await cluster.LogInAsync(i % 2, leaky);
+        using var end = new CancellationTokenSource();
+        Task<int> fourth = RepeatAsync(round => UseAsync(cluster, blog, round), end.Token);
+        Task others = Task.WhenAll(caches
+            .Select((cache, i) => RepeatAsync(round => CacheAsync(cache, batches[i] = round), end.Token))
+            .Append(RepeatAsync(round => LeakAsync(cluster, leaky, round), end.Token)));
+        List<string> done = [];
+        try
+        {
+            while (batches.Min() < BatchesToFill && !fourth.IsCompleted)
+                await Task.WhenAny(others, Task.Delay(50, TestContext.Current.CancellationToken)).Unwrap();
+
+            // At first the producer takes the space of each finished job. Then the workers drain the queue.
+            RespClient[] workers = [await cluster.LogInAsync(0, shop), await cluster.LogInAsync(1, shop)];
+            while (await WorkAsync(workers[done.Count % 2]) is { } job)
+            {
+                done.Add(job);
+                if (done.Count <= 20) await ProduceAsync(producer, accepted);
+            }
+        }
+        finally
+        {
+            await end.CancelAsync();
+        }
+
+        await others;
+        int rounds = await fourth;
+        Assert.Equal(accepted, done);
+        Assert.Equal($":{rounds}", await (await cluster.LogInAsync(0, blog)).AskLineAsync("DBSIZE"));
+        Assert.Contains(":0", await Task.WhenAll(caches.Select(static cache => cache.AskLineAsync("EXISTS 0:0 0:1 0:2 0:3"))));
+    }
+
+    /// <summary>Runs rounds until the end, and returns their number.</summary>
+    private static async Task<int> RepeatAsync(Func<int, Task> run, CancellationToken end)
+    {
+        int round = 0;
+        while (!end.IsCancellationRequested) await run(round++);
+        return round;
+    }
+
+    /// <summary>Adds jobs until the quota refuses one.</summary>
+    private static async Task ProduceAsync(RespClient producer, List<string> accepted)
+    {
+        string reply;
+        while ((reply = await producer.AskAsync("LPUSH", "{b}wait", $"{accepted.Count}{Payload}"))[0] == ':')
+        {
+            accepted.Add($"{accepted.Count}");
+            Assert.InRange(accepted.Count, 1, 200);
+        }
+
+        Assert.StartsWith("-OOM", reply, StringComparison.Ordinal);
+    }
+
+    /// <summary>Pops a job, and holds it in a hash until it is done, as Celery does. Returns its id; null if there is none.</summary>
+    private static async Task<string?> WorkAsync(RespClient worker)
+    {
+        string reply = await worker.AskAsync("RPOP", "{b}wait");
+        if (reply == "nil") return null;
+        string job = reply.Trim('"');
+        Assert.Equal(":1", await worker.AskAsync("HSET", "{b}unacked", "job", job + new string('t', 20_000)));
+        Assert.Equal(":1", await worker.AskAsync("HDEL", "{b}unacked", "job"));
+        return job.TrimEnd('p');
+    }
+
+    private static async Task CacheAsync(RespClient cache, int batch) => Assert.Equal(
+        ["OK"], (await cache.AskLinesAsync([.. Enumerable.Range(0, KeysOfBatch).Select(i => $"SET {batch}:{i} {Payload}")])).Distinct());
+
+    private static async Task LeakAsync(ApplicationCluster cluster, string password, int round)
+    {
+        using RespClient refused = await RespClient.OpenAsync(IPEndPoint.Parse(cluster.Nodes.Api(round % 2)));
+        await PlayAsync(refused, $"AUTH {password} => -ERR max number of clients reached");
+        await Task.Delay(20, TestContext.Current.CancellationToken);
+    }
+
+    /// <summary>Opens a new connection, and adds a key.</summary>
+    private static async Task UseAsync(ApplicationCluster cluster, string password, int round)
+    {
+        using RespClient client = await RespClient.OpenAsync(IPEndPoint.Parse(cluster.Nodes.Api(round % 2)));
+        await PlayAsync(client, $"AUTH {password} => OK\nSET post:{round} v => OK\nGET post:{round} => \"v\"");
+        await Task.Delay(20, TestContext.Current.CancellationToken);
+    }
+}
