@@ -143,7 +143,8 @@ internal sealed class CostTally(KeyValueStore store)
         cost.ListedBytes = cost.Quota is null ? bytes : null; // the limits of --overflow do not hold for an application
 
         // A stream beside other keys is a log of events, and no queue.
-        cost.LengthensQueue = listed.Items > 0 && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1));
+        cost.AddsItems = listed.Items > 0;
+        cost.LengthensQueue = cost.AddsItems && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1));
 
         // The memory that hidden or unlisted keys free holds no job, so a mark gets none of it.
         long jobBytes = Math.Min(listedBytes + listed.HiddenBytes, Math.Max(0, growthBytes + listed.HiddenBytes));

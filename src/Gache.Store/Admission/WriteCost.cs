@@ -30,6 +30,9 @@ public record struct WriteCost
     /// <summary>True if a changed listed key expires.</summary>
     public bool Expires { get; set; }
 
+    /// <summary>True if the listed keys have more items afterwards, as after the push of a job.</summary>
+    public bool AddsItems { get; set; }
+
     /// <summary>True if the listed keys have more items afterwards, and a long queue has got some of them.</summary>
     public bool LengthensQueue { get; set; }
 

@@ -18,6 +18,9 @@ public readonly record struct WriteLimits(
     /// <summary>The ceiling of an application's workers, in percent of its quota.</summary>
     private const int WorkerPercentOfQuota = 110;
 
+    /// <summary>The ceiling of its producers. A worker that starts has no mark yet, and must be able to register itself.</summary>
+    private const int ProducerPercentOfQuota = 95;
+
     /// <summary>Returns true if eviction is about to free memory of an application; null if nothing is evicted.</summary>
     public Func<int, bool>? MakesSpaceFor { get; init; }
 
@@ -58,7 +61,9 @@ public readonly record struct WriteLimits(
     private static bool ExceedsQuota(in WriteCost cost, in QuotaUse quota)
     {
         if (quota.GrowthBytes <= 0 || cost.MovesJobs) return false;
-        long ceilingBytes = cost.IsOfWorker || cost.IsAllowed ? quota.MaxBytes / 100 * WorkerPercentOfQuota : quota.MaxBytes;
+        long ceilingBytes = cost.IsOfWorker || cost.IsAllowed ? quota.MaxBytes / 100 * WorkerPercentOfQuota
+            : cost.AddsItems ? quota.MaxBytes / 100 * ProducerPercentOfQuota
+            : quota.MaxBytes;
         return quota.UsedBytes + (cost.IsGroup ? quota.GrowthBytes : 0) >= ceilingBytes;
     }
 

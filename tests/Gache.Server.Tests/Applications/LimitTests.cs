@@ -34,6 +34,10 @@ public sealed class LimitTests
 
         Assert.StartsWith("-OOM", reply, StringComparison.Ordinal);
         Assert.InRange(jobs, QuotaBytes / Job.Length * 9 / 10, int.MaxValue);
+
+        // A worker that starts now has popped nothing yet. Its registration fits, but other keys end at the quota, too.
+        await PlayAsync(worker, "SET {b}mutex v NX PX 60000 => OK\nHSET {b}worker birth now => :1\nSADD {b}workers 1 => :1");
+        for (int i = 0; await producer.AskAsync("SET", $"{{b}}page{i}", Job) == "OK"; i++) Assert.InRange(i, 0, 30);
         await PlayAsync(producer, $"SET {{b}}small v => -OOM\nCONFIG GET maxmemory => [\"maxmemory\" \"{QuotaBytes}\"]");
         Assert.Equal(":1", await other.AskAsync("LPUSH", "{b}queue", Job));
         await Polling.UntilAsync(async () => (await cluster.AskAsync(HttpMethod.Get, "/cluster/alarms")).Json.GetRawText()
