@@ -7,6 +7,7 @@ public static class ByteSize
 {
     private static readonly (string Suffix, long Factor)[] Units =
     [
+        ("TB", 1L << 40), ("TiB", 1L << 40), ("Ti", 1L << 40), ("T", 1L << 40),
         ("KB", 1L << 10), ("MB", 1L << 20), ("GB", 1L << 30),
         ("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30), ("Ki", 1L << 10), ("Mi", 1L << 20), ("Gi", 1L << 30), ("K", 1L << 10), ("M", 1L << 20), ("G", 1L << 30), ("B", 1),
     ];

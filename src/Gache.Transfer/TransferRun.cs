@@ -195,9 +195,12 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         WarnOfNewJson("the source has none");
     }
 
-    private void WarnOfNewJson(string ofSource) => report.Warn(
-        $"gache has JSON commands, and {ofSource}. An application that probes for them, such as Dapr, "
-        + "may then fail to read its keys. To avoid that, run gache cluster json off");
+    private void WarnOfNewJson(string ofSource)
+    {
+        if (selection.Application is not null) return; // the advice would change the cluster for all other applications
+        report.Warn($"gache has JSON commands, and {ofSource}. An application that probes for them, such as Dapr, "
+            + "may then fail to read its keys. To avoid that, run gache cluster json off");
+    }
 
     private TargetLimits LimitsOf(RespSession gache)
     {

@@ -16,6 +16,7 @@ public sealed class ByteSizeTests
     [InlineData("512Mi", 512L << 20)] // as Kubernetes writes it
     [InlineData("3 MiB", 3 << 20)]
     [InlineData("2GiB", 2L << 30)]
+    [InlineData("10TiB", 10L << 40)]
     public void Sizes_are_powers_of_two(string text, long bytes)
     {
         Assert.True(ByteSize.TryParse(text, out long parsed));

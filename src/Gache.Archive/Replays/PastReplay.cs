@@ -15,6 +15,7 @@ public sealed class PastReplay : IDisposable
 
     private readonly List<byte[]> parts = []; // of a group whose last entry has not come
     private readonly MassDeletions deletions = new();
+    private readonly Dictionary<string, Queue<(string Name, ulong Date, ulong IndexBefore)>> lastDeletions = []; // by application
     private readonly ScratchFile? values;
     private ulong lastTerm;
     private UInt128? restoring; // the checksum of the snapshot whose chunks are coming
@@ -47,9 +48,6 @@ public sealed class PastReplay : IDisposable
     /// <summary>The date of the moment, in milliseconds since 1970. It is known after the last piece.</summary>
     public ulong Date { get; private set; }
 
-    /// <summary>The last few flushes and deletions by prefix that were replayed, each with its date and the index before it.</summary>
-    public Queue<(string Name, ulong Date, ulong IndexBefore)> LastDeletions { get; } = new();
-
     /// <summary>The store time of the moment.</summary>
     internal ulong StoreTime { get; private set; }
 
@@ -59,6 +57,14 @@ public sealed class PastReplay : IDisposable
     /// <summary>Reads and checks the next piece that a member has sent.</summary>
     /// <exception cref="IOException">The stream failed or ended, or the piece is damaged.</exception>
     public static Task<ReadOnlyMemory<byte>> ReadPieceAsync(Stream stream, CancellationToken cancel) => PastPiece.ReadAsync(stream, cancel);
+
+    /// <summary>Returns the last few replayed flushes and deletions by prefix, each with its date and the index before it.</summary>
+    /// <param name="application">Only those of this application. The empty name means the keys of no application; null means all.</param>
+    public IEnumerable<(string Name, ulong Date, ulong IndexBefore)> LastDeletionsOf(string? application) => lastDeletions
+        .Where(one => application is null || one.Key == application)
+        .SelectMany(static one => one.Value)
+        .OrderBy(static one => one.IndexBefore)
+        .TakeLast(MaxDeletions);
 
     /// <summary>Takes the next piece.</summary>
     /// <exception cref="PastRefusedException">The member cannot give the moment.</exception>
@@ -135,8 +141,10 @@ public sealed class PastReplay : IDisposable
         Store.Apply(before + 1, command);
         if (deletions.BegunBy(command) is { } deletion)
         {
-            LastDeletions.Enqueue((deletion.Name, Store.Calendar.DateOf(Store.StoreTimeMilliseconds), before));
-            if (LastDeletions.Count > MaxDeletions) LastDeletions.Dequeue();
+            string owner = deletion.Application == 0 ? "" : Store.Applications.Find(deletion.Application)?.Name ?? "?";
+            if (!lastDeletions.TryGetValue(owner, out var last)) lastDeletions[owner] = last = new();
+            last.Enqueue((deletion.Name, Store.Calendar.DateOf(Store.StoreTimeMilliseconds), before));
+            if (last.Count > MaxDeletions) last.Dequeue();
         }
 
         Handed.Follow(Store);

@@ -28,6 +28,9 @@ internal sealed class PastOptions(TimeProvider clock)
     /// <summary>The option for the moment, for a command that reads only archives.</summary>
     public Option AsOf => asOf;
 
+    /// <summary>Reads <see cref="TypedMoment.Application"/>; null for a command that takes the keys of all applications.</summary>
+    public Func<ParseResult, string>? ApplicationOf { get; init; }
+
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
     {
@@ -81,7 +84,7 @@ internal sealed class PastOptions(TimeProvider clock)
         string text = parse.GetValue(asOf) ?? throw new BackupFailedException(ServerExitCode.Usage, "--raft-dir needs --as-of");
         try
         {
-            return TypedMoment.Parse(text, clock);
+            return TypedMoment.Parse(text, clock) with { Application = ApplicationOf?.Invoke(parse) };
         }
         catch (FormatException wrong)
         {

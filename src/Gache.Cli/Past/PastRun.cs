@@ -134,7 +134,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         }
 
         if (typed.PlaceOf(shard.Id) is not null) return;
-        foreach ((string name, ulong date, ulong before) in replay.LastDeletions)
+        foreach ((string name, ulong date, ulong before) in replay.LastDeletionsOf(typed.Application))
         {
             if (date + CloseDeletionMilliseconds < replay.Date) continue;
             tell($"warning: {name} began shortly before that point in time, at {PastMoment.NameDate(date)}. "

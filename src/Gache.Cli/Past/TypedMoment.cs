@@ -10,6 +10,9 @@ namespace Gache.Cli.Past;
 /// <param name="Places">The last index that counts, by the beginning of the shard's id.</param>
 internal sealed partial record TypedMoment(DateTimeOffset? Time, IReadOnlyDictionary<string, ulong> Places)
 {
+    /// <summary>The application whose keys of that moment are wanted. It is empty for the keys of none, and null for all keys.</summary>
+    public string? Application { get; init; }
+
     /// <summary>Reads parts that are separated by commas.</summary>
     /// <exception cref="FormatException">The text is no moment of the past. The message says what to type.</exception>
     public static TypedMoment Parse(string text, TimeProvider clock)

@@ -61,11 +61,11 @@ internal static class ImportCommand
         {
             file, from, leaseTtl, downtime, conflictPrefix, users,
         };
-        var past = new PastOptions(clock);
+        var options = new TransferOptions();
+        var past = new PastOptions(clock) { ApplicationOf = parse => options.ApplicationOf(parse) ?? "" };
         past.AddTo(command);
         var live = new LiveOptions();
         live.AddTo(command);
-        var options = new TransferOptions();
         options.AddTo(command);
         command.WithExamples(
             "gache import dump.rdb",

@@ -46,6 +46,9 @@ internal sealed class TransferOptions
         cluster.AddTo(command);
     }
 
+    /// <summary>Returns the name that <c>--app</c> gives, or null.</summary>
+    public string? ApplicationOf(ParseResult parse) => parse.GetValue(application) is { } typed ? TypedText.Clean(typed) : null;
+
     /// <summary>Returns the message for an unknown option, which the parser has taken for the name of the file.</summary>
     public static string NameUnknown(Command command, string typed)
     {
@@ -85,7 +88,7 @@ internal sealed class TransferOptions
             if (FindConflict(parse, url, writesFile) is { } conflict) throw new TransferException(conflict, ToolExitCode.Usage);
             RespEndpoint? redis = url?.ToEndpoint(parse.GetValue(authority), parse.GetValue(certificate), parse.GetValue(privateKey));
             byte[] start = Encoding.UTF8.GetBytes(parse.GetValue(prefix) ?? "");
-            KeySelection selection = new(start, parse.GetValue(database) ?? url?.Database) { Application = parse.GetValue(application) };
+            KeySelection selection = new(start, parse.GetValue(database) ?? url?.Database) { Application = ApplicationOf(parse) };
             RespEndpoint gache = RespEndpoint.OfGache(target.Addresses, target.Login) with { Application = selection.Application };
             var run = new TransferRun(mode, selection, parse.GetValue(overwrite), report, clock);
             await Task.Factory.StartNew(

@@ -45,7 +45,7 @@ internal sealed class ApplicationChanges(
     public static ClusterSettings? SettingOf(AccessDocument document) =>
         ApplicationTable.SettingOf(document.Applications.Select(static one => one.Options), document.Number);
 
-    /// <summary>Adds an application, or changes the options of the one with this name. It changes no working password.</summary>
+    /// <summary>Adds an application. If one with this name has a password, it changes nothing, and refuses other options.</summary>
     /// <param name="caller">The client.</param>
     /// <param name="name">The name.</param>
     /// <param name="password">The password, if the application has none yet.</param>
@@ -64,14 +64,23 @@ internal sealed class ApplicationChanges(
             Application? present = document.FindApplication(name);
             if (present is { IsRemoved: true }) return Refuse($"'{name}' is not completely removed yet. Run gache app remove {name} first");
             if (present is null && document.Users.ContainsKey(name)) return Refuse($"a user has the name '{name}'. Choose another name");
+            if (present is null && document.Applications.FirstOrDefault(IsNamesake) is { } namesake)
+                return Refuse($"the application '{namesake.Name}' exists. Choose a name that differs in more than upper and lower case");
             if (present is null && document.Applications.Count >= Application.MaxCount)
                 return Refuse($"a cluster can have at most {Application.MaxCount} applications");
             if (present is null && document.LastApplicationId >= Databases.MaxApplication)
                 return Refuse($"this cluster has used all {Databases.MaxApplication} ids of applications");
 
             Application next = configure(present ?? new Application(new(document.LastApplicationId + 1, name)));
-            return new(next.PasswordHashes.Count > 0 ? next : next with { PasswordHashes = [AccessRules.HashOf(password)] }, null);
+            if (present is not { PasswordHashes.Count: > 0 })
+                return new(next with { PasswordHashes = [AccessRules.HashOf(password)] }, null);
+
+            return next.Options.ToString() == present.Options.ToString() && next.MaxConnections == present.MaxConnections
+                ? new(present, null)
+                : Refuse($"'{name}' exists with other options, and nothing was changed. To change them, use gache app set {name}");
         }
+
+        bool IsNamesake(Application other) => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>Changes an application. The function may be called several times.</summary>

@@ -157,6 +157,25 @@ internal sealed class RespSession : IDisposable
         links.Clear();
     }
 
+    /// <summary>Returns what to do about a fatal error. A quota and a full node give the same error.</summary>
+    private string AdviceOn(HostPort address, string error)
+    {
+        if (endpoint.Application is not { } name || RespErrors.CodeOf(error) != "OOM") return "Fix the cause";
+        string limit = "";
+        try
+        {
+            using RespLink link = endpoint.Open(address); // the session's own link has unread replies
+            if (link.Ask("CONFIG", "GET", "maxmemory")["maxmemory"].ParseNumber() is > 0 and var bytes)
+                limit = $" It may use {ByteSize.Format(bytes)} in each shard.";
+        }
+        catch (IOException)
+        {
+            // The advice also holds without the figure.
+        }
+
+        return $"{name} has reached its memory quota, or the node is full.{limit} Raise the quota with gache app set {name} --memory SIZE";
+    }
+
     private bool TryGreet(HostPort address)
     {
         try
@@ -262,7 +281,7 @@ internal sealed class RespSession : IDisposable
         command.Reply = reply;
         if (reply.Error is not { } error) return;
         if (RespErrors.IsFatal(error))
-            throw new TransferException($"{Name} refuses: {error.TrimEnd('.')}. Fix the cause, then run the command again");
+            throw new TransferException($"{Name} refuses: {error.TrimEnd('.')}. {AdviceOn(address, error)}, then run the command again");
         if (owners is not null && error.Split(' ') is ["MOVED" or "ASK", _, var node])
         {
             if (error[0] == 'A' && !command.FollowsAsk) return;

@@ -32,11 +32,14 @@ internal sealed class ApplicationCluster : IAsyncDisposable
     }
 
     /// <summary>Types a command of the tool at the first node, checks its exit code, and returns what it prints.</summary>
-    public async Task<string> TypeAsync(string line, int exitCode = 0)
+    public Task<string> TypeAsync(string line, int exitCode = 0) => TypeAsync(line.Split(' '), exitCode);
+
+    /// <summary>Does the same with arguments that may have blanks.</summary>
+    public async Task<string> TypeAsync(string[] line, int exitCode = 0)
     {
         using var output = new StringWriter();
-        int ended = await TypedCommand.RunAsync([.. line.Split(' '), "--at", Nodes.Api(0), "--as", KeyFile], output, output);
-        Assert.True(ended == exitCode, $"{line}: {ended}: {output}");
+        int ended = await TypedCommand.RunAsync([.. line, "--at", Nodes.Api(0), "--as", KeyFile], output, output);
+        Assert.True(ended == exitCode, $"{string.Join(' ', line)}: {ended}: {output}");
         return output.ToString();
     }
 

@@ -181,7 +181,7 @@ public sealed class ApplicationTests
         string first = PasswordIn(await cluster.TypeAsync("app add shop --memory 2MiB --evict db2 --connections 9"));
         Assert.Contains("2GiB", await cluster.TypeAsync("app set shop --memory 1.5G", exitCode: 64), StringComparison.Ordinal);
         Assert.DoesNotContain("://", await cluster.TypeAsync("app add shop"), StringComparison.Ordinal);
-        Assert.Contains("is not 'default'", await cluster.TypeAsync("app add default", exitCode: 1), StringComparison.Ordinal);
+        Assert.Contains("is not 'default'", await cluster.TypeAsync("app add default", exitCode: 64), StringComparison.Ordinal);
         await cluster.TypeAsync("app set nothing --rotate", exitCode: 1);
         RespClient old = await cluster.LogInAsync(1, first);
         await PlayAsync(old, "MSET a 1 b 2 => OK\nSELECT 15 => OK\nRPUSH q x => :1");

@@ -194,7 +194,7 @@ public sealed class LimitTests
 
     [Theory]
     [InlineData("""{"memoryBytes":1000}""", "at least 1MiB")]
-    [InlineData("""{"evict":"allkeys-lru"}""", "to evict are not valid")]
+    [InlineData("""{"evict":"allkeys-lfu"}""", "to evict are not valid")]
     [InlineData("""{"connections":-1}""", "whole number")]
     [InlineData("""{"overflow":"q"}""", "unknown here")]
     [InlineData("""{"rotate":true}""", "unknown here")]

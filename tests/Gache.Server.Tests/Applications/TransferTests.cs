@@ -64,6 +64,40 @@ public sealed class TransferTests
     }
 
     [Fact]
+    public async Task An_import_warns_only_of_flushes_of_the_keys_that_it_takes()
+    {
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        (RespClient shop, RespClient blog, RespClient wiki) =
+            (await AddAsync(cluster, "shop"), await AddAsync(cluster, "blog"), await AddAsync(cluster, "wiki"));
+        await PlayAsync(shop, Fill);
+        await PlayAsync(blog, $"{Fill}\nFLUSHALL => OK");
+        for (int round = 0; round < 5; round++) await PlayAsync(wiki, $"{Fill}\nFLUSHALL => OK");
+        await Task.Delay(TimeSpan.FromSeconds(2.5), TestContext.Current.CancellationToken); // the moment must be after the flushes
+
+        Assert.DoesNotContain("a flush", await cluster.TypeAsync("import --as-of 1s --app shop"), StringComparison.Ordinal);
+        Assert.DoesNotContain("a flush", await cluster.TypeAsync("import --as-of 1s"), StringComparison.Ordinal);
+        Assert.Contains("a flush", await cluster.TypeAsync("import --as-of 1s --app blog"), StringComparison.Ordinal);
+        Assert.Contains("a flush", await cluster.TypeAsync($"backup {cluster.PathOf("gache")} --as-of 1s"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_import_names_the_quota_that_stops_it_and_gives_no_advice_for_the_whole_cluster()
+    {
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        RespClient shop = await AddAsync(cluster, "shop");
+        await cluster.TypeAsync("app add blog --memory 1MiB");
+        await PlayAsync(shop, "HSET h f v => :1");
+        string small = cluster.PathOf("small.rdb"), large = cluster.PathOf("large.rdb");
+        await cluster.TypeAsync($"export {small} --app shop");
+        Assert.Contains("json off", await cluster.TypeAsync($"import {small}"), StringComparison.Ordinal);
+        Assert.DoesNotContain("json off", await cluster.TypeAsync(["import", small, "--app", " 'blog' "]), StringComparison.Ordinal);
+
+        for (int key = 0; key < 100; key++) await PlayAsync(shop, $"SETRANGE k{key} 100000 x => :100001");
+        await cluster.TypeAsync($"export {large} --app shop");
+        Assert.Matches("1MiB.*gache app set blog --memory", await cluster.TypeAsync($"import {large} --app blog", exitCode: 1));
+    }
+
+    [Fact]
     public async Task Only_an_administrator_acts_as_an_application_and_only_while_both_exist()
     {
         await using ApplicationCluster cluster = await StartWithKeyAsync();

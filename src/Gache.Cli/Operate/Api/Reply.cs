@@ -31,6 +31,9 @@ internal sealed record Reply(string From, int Status, byte[] Body, string Fault 
     /// <summary>The stable error code in the answer, or null.</summary>
     public string? Code => IsSuccess ? null : Problem()?.Code;
 
+    /// <summary>The explanation in a refusal, without its general title; or null.</summary>
+    public string? Detail => IsSuccess ? null : Problem()?.Detail;
+
     /// <summary>The exit code of a subcommand that ends with this reply.</summary>
     public int ExitCode => IsSuccess ? ToolExitCode.Done : Status == 0 ? ToolExitCode.Unreachable : ToolExitCode.Failed;
 

@@ -6,6 +6,7 @@ using System.Text.Json;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
+using Gache.Node.Access;
 using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Commands;
@@ -26,13 +27,13 @@ internal sealed class AppCommand
 
     private readonly Option<string?> memory = new("--memory")
     {
-        HelpName = "SIZE", Description = "The application's memory quota in each shard, as in 2GiB. 0 removes it [none]",
+        HelpName = "SIZE", Description = "The application's memory quota in each shard, as in 2GiB. 0 or none removes it [none]",
     };
 
     private readonly Option<string?> evict = new("--evict")
     {
         HelpName = "LIST",
-        Description = "Evicts these keys of the application when its quota or the node is full, as in cache:,db2 or volatile-lru [none]",
+        Description = "Evicts these keys when the quota or the node is full, as in cache:,db2 or volatile-lru or allkeys-lru [none]",
     };
 
     private readonly Option<string?> connections = new("--connections")
@@ -46,6 +47,14 @@ internal sealed class AppCommand
     public static Command Create(Terminal terminal, TimeProvider clock) => new AppCommand(terminal, clock).Create();
 
     private static string Number(long count) => count.ToString("N0", CultureInfo.InvariantCulture);
+
+    /// <summary>Leaves out the titles of these refusals. They speak of bodies, paths and users, which the command line lacks.</summary>
+    private static string WordsOf(Reply reply) =>
+        reply is { Status: (int)HttpStatusCode.BadRequest or (int)HttpStatusCode.NotFound, Detail: { } detail }
+            ? $"{reply.From} refused: {detail}"
+            : reply.Words;
+
+    private static string Count(long count, string noun) => $"{Number(count)} {noun}{(count == 1 ? "" : "s")}";
 
     private static string[] RowOf(AppJson app, long allMicroseconds) =>
     [
@@ -64,7 +73,7 @@ internal sealed class AppCommand
         + "An application has its own password, databases 0 to 15, channels and limits. The nodes need a password or a cluster key.\n"
         + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
-        Subcommand("add", "Adds an application, and prints its URL with the password. A repeat changes no password",
+        Subcommand("add", "Adds an application, and prints its URL with the password. A repeat changes nothing",
             (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Put, cancel), name, memory, evict, connections)
             .WithExamples("gache app add shop --memory 2GiB"),
         Subcommand("list", "Lists the applications with their memory, keys, connections and commands", ListAsync)
@@ -83,6 +92,9 @@ internal sealed class AppCommand
         command.SetAction(async (parse, cancel) =>
         {
             if (cluster.Read(parse, out ClusterTarget target) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);
+            if (symbols.Contains(name) && !Application.IsName(NameOf(parse)))
+                return terminal.Refuse(ToolExitCode.Usage, Application.NameForm);
+
             using ClusterClient client = await ClusterClient.OpenAsync(target).ConfigureAwait(false);
             return await act(parse, client, cancel).ConfigureAwait(false);
         });
@@ -103,9 +115,9 @@ internal sealed class AppCommand
         if (app.Warning is { } warning) await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
 
         string scheme = client.UsesTls ? "rediss" : "redis";
-        if (terminal.IsJson) terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
-        else if (app.Password is { } password)
-            await terminal.Output.WriteLineAsync(Printable.Line($"{scheme}://{app.Name}:{password}@{client.At}")).ConfigureAwait(false);
+        string? url = app.Password is { } password ? $"{scheme}://{app.Name}:{password}@{client.At}" : null;
+        if (terminal.IsJson) terminal.WriteJson(WriteFields);
+        else if (url is not null) await terminal.Output.WriteLineAsync(Printable.Line(url)).ConfigureAwait(false);
 
         string note = app.Password is null
             ? adds ? $"{app.Name} exists and keeps its password. To get another, run gache app set {app.Name} --rotate" : "changed"
@@ -113,20 +125,30 @@ internal sealed class AppCommand
             : $"The older password still works. When no client uses it, run gache app set {app.Name} --revoke-old";
         await terminal.Errors.WriteLineAsync(Printable.Line(note)).ConfigureAwait(false);
         return ToolExitCode.Done;
+
+        void WriteFields(Utf8JsonWriter json)
+        {
+            foreach (JsonProperty field in JsonElement.Parse(reply.Body).EnumerateObject()) field.WriteTo(json);
+            if (url is not null) json.WriteString("url"u8, url);
+        }
     }
 
     /// <summary>Reads the options that both <c>add</c> and <c>set</c> have. Returns the mistake, or null.</summary>
     private string? ReadLimits(ParseResult parse, out AppRequest limits)
     {
         limits = new AppRequest(Evict: parse.GetValue(evict));
-        if (parse.GetValue(memory) is { } size)
+        if (parse.GetValue(memory) is { } typed)
         {
+            string size = TypedText.Clean(typed);
+            if (size.Equals("none", StringComparison.OrdinalIgnoreCase)) size = "0";
             if (!ByteSize.TryParse(size, out long bytes)) return $"--memory takes a size, such as 2GiB{ByteSize.WhyNot(size)}";
             limits = limits with { MemoryBytes = bytes };
         }
 
         if (parse.GetValue(connections) is not { } text) return null;
-        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int most)) return "--connections takes a whole number";
+        if (!int.TryParse(TypedText.Clean(text), NumberStyles.None, CultureInfo.InvariantCulture, out int most))
+            return "--connections takes a whole number";
+
         limits = limits with { Connections = most };
         return null;
     }
@@ -155,7 +177,7 @@ internal sealed class AppCommand
 
     private async Task<int> RemoveAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
     {
-        string wanted = parse.GetRequiredValue(name);
+        string wanted = NameOf(parse);
         Reply list = await client.GetAsync(Path, cancel).ConfigureAwait(false);
         if (list.Read(Wire.Default.AppsJson)?.Applications is not { } all || !list.IsSuccess) return Refuse(list);
         if (Array.Find(all, one => one.Name == wanted) is not { } app)
@@ -163,7 +185,7 @@ internal sealed class AppCommand
 
         if (!parse.GetValue(yes))
         {
-            string loss = $"This deletes {Number(app.Keys)} keys of {wanted}, and ends its {Number(app.OpenConnections)} connections.";
+            string loss = $"This deletes {Count(app.Keys, "key")} of {wanted}, and ends {Count(app.OpenConnections, "connection")}.";
             if (!terminal.CanAsk) return terminal.Refuse(ToolExitCode.Failed, $"nothing was removed. {loss} To do that, add --yes");
             await terminal.Output.WriteAsync($"{loss} Remove it? [y/N] ").ConfigureAwait(false);
             string? answer = await terminal.Input.ReadLineAsync(cancel).ConfigureAwait(false);
@@ -175,7 +197,7 @@ internal sealed class AppCommand
         do reply = await client.SendAsync(new Request(HttpMethod.Delete, PathOf(parse), []), cancel).ConfigureAwait(false);
         while (reply.Status == (int)HttpStatusCode.Accepted);
 
-        if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, $"{reply.Words}. Repeat the command to finish the removal");
+        if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, $"{WordsOf(reply)}. Repeat the command to finish the removal");
         string restorePoint = app.Removing ? "" : $" The last restore point with its keys is {before}, by this machine's clock. "
             + $"To get them back, add it again, and run gache import --as-of {before} --app {wanted}";
         await terminal.Errors.WriteLineAsync($"{wanted} is removed.{restorePoint}").ConfigureAwait(false);
@@ -184,7 +206,9 @@ internal sealed class AppCommand
 
     private int Refuse(Reply reply) => reply.IsSuccess
         ? terminal.Refuse(ToolExitCode.Failed, $"{reply.From} does not answer like a gache node: check the address")
-        : terminal.Refuse(reply.ExitCode, reply.Words);
+        : terminal.Refuse(reply.ExitCode, WordsOf(reply));
 
-    private string PathOf(ParseResult parse) => $"{Path}/{Uri.EscapeDataString(parse.GetRequiredValue(name))}";
+    private string NameOf(ParseResult parse) => TypedText.Clean(parse.GetRequiredValue(name));
+
+    private string PathOf(ParseResult parse) => $"{Path}/{NameOf(parse)}";
 }

@@ -8,6 +8,7 @@ using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Problems;
+using Gache.Store.Eviction;
 
 namespace Gache.Server.Http.Access;
 
@@ -40,7 +41,12 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         json.WriteString("name"u8, application.Name);
         json.WriteNumber("passwords"u8, application.PasswordHashes.Count);
         json.WriteNumber("memoryBytes"u8, application.Options.MaxBytes);
-        json.WriteString("evict"u8, application.Options.Evict?.ToString() ?? "none");
+        json.WriteString("evict"u8, application.Options.Evict switch
+        {
+            null => "none",
+            { NamesAllKeys: true, Policy: CacheKeys.AllKeysLru } => CacheKeys.AllKeysLru,
+            var list => list.ToString(),
+        });
         json.WriteNumber("connections"u8, application.MaxConnections);
         if (application.IsRemoved) json.WriteBoolean("removing"u8, true);
     }

@@ -73,6 +73,7 @@ internal sealed record ApplicationRequest
 
     private ApplicationRequest WithEvict(string list)
     {
+        list = CacheKeys.ListOfPolicy(TypedText.Clean(list).ToLowerInvariant().Replace('_', '-')) ?? list;
         CacheKeys.ParseTyped(list, out string? error);
         return this with { Evict = list, Wrong = error is null ? Wrong : $"the keys to evict are not valid: {error}" };
     }
