@@ -300,7 +300,10 @@ internal sealed class RedisHost : IDisposable
         // Searches and long reads run beside the shard, and hold no other client (P18, P20).
         bool hasHeldShard = session is { RunMicroseconds: >= SlowClientAlarm.LeastMicroseconds, HasRunAtFollower: false };
         if (hasHeldShard && command is { Group: not CommandGroup.Search })
-            node.SlowClients.Count(session.Details.Host, session.Login.User, session.Details.Name, command.Name, session.RunMicroseconds);
+        {
+            node.SlowClients.Count(
+                session.Id, session.Details.Host, session.Login.User, session.Details.Name, command.Name, session.RunMicroseconds);
+        }
 
         bool isSlow = Timer.IsSlow(microseconds);
         if (SlowLog.Takes(session.RunMicroseconds) && command is not null) SlowLog.Add(session, command, args, session.RunMicroseconds);

@@ -16,21 +16,21 @@ internal sealed class SlowClientAlarm(TimeProvider time)
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
 
     private readonly Lock gate = new();
-    private readonly Dictionary<Sender, TimeSpan> senders = [];
+    private readonly Dictionary<Sender, (TimeSpan Time, long LastId)> senders = [];
     private long windowBegan = time.GetTimestamp();
     private TimeSpan longest;
     private long busyWindows;
     private Alarm? alarm;
 
     /// <summary>Counts a command that has held its shard for at least <see cref="LeastMicroseconds"/>.</summary>
-    public void Count(IPAddress? host, string user, string name, string command, long microseconds)
+    public void Count(long clientId, IPAddress? host, string user, string name, string command, long microseconds)
     {
         var took = TimeSpan.FromMicroseconds(microseconds);
         var sender = new Sender(host is { IsIPv4MappedToIPv6: true } ? host.MapToIPv4() : host, user, name, command);
         lock (gate)
         {
             if (took > longest) longest = took;
-            if (senders.TryGetValue(sender, out TimeSpan sum) || senders.Count < MaxClients) senders[sender] = sum + took;
+            if (senders.TryGetValue(sender, out var sum) || senders.Count < MaxClients) senders[sender] = (sum.Time + took, clientId);
         }
     }
 
@@ -41,23 +41,24 @@ internal sealed class SlowClientAlarm(TimeProvider time)
         {
             TimeSpan passed = time.GetElapsedTime(windowBegan);
             if (passed < Window) return alarm;
-            long percent = Math.Min(100, 100 * senders.Values.Sum(static one => one.Ticks) / passed.Ticks);
+            long percent = Math.Min(100, 100 * senders.Values.Sum(static one => one.Time.Ticks) / passed.Ticks);
 
             // A command counts when it ends, so a long one stands for all the windows that it has filled.
             busyWindows = percent < BusyPercent ? 0 : busyWindows + Math.Max(1, longest.Ticks / Window.Ticks);
-            alarm = busyWindows < LeastBusyWindows ? null : Describe(senders.MaxBy(static one => one.Value).Key, percent);
+            alarm = busyWindows < LeastBusyWindows ? null : Describe(percent);
             senders.Clear();
             (windowBegan, longest) = (time.GetTimestamp(), default);
             return alarm;
         }
     }
 
-    private static Alarm Describe(Sender busiest, long percent)
+    private Alarm Describe(long percent)
     {
+        (Sender busiest, (_, long id)) = senders.MaxBy(static one => one.Value.Time);
         string name = busiest.Name.Length > 0 ? $" name={busiest.Name[..Math.Min(busiest.Name.Length, 64)]}" : "";
         string text = FormattableString.Invariant($"slow commands take about {percent} % of the time, and other clients wait. ")
             + $"Most of it is {busiest.Command} from {busiest.Host?.ToString() ?? "a Unix socket"} user={busiest.User}{name}. "
-            + "Stop that client, or forbid the command with ACL SETUSER";
+            + FormattableString.Invariant($"Send CLIENT KILL ID {id} to this node, and stop that program");
         return new Alarm(AlarmCode.SlowLeader, text) { Subject = "slow commands" };
     }
 

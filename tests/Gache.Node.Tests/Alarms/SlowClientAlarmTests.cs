@@ -20,7 +20,8 @@ public sealed class SlowClientAlarmTests
         Assert.Null(Window(3_000));
         Assert.Null(Window(3_000));
         Assert.StartsWith(
-            "slow commands take about 62 % of the time, and other clients wait. Most of it is KEYS from 10.0.0.7 user=shop name=reports.",
+            "slow commands take about 62 % of the time, and other clients wait. Most of it is KEYS from 10.0.0.7 user=shop name=reports. "
+            + "Send CLIENT KILL ID 7 to this node",
             Window(3_000)?.Text, StringComparison.Ordinal);
         Assert.Null(Window(100));
     }
@@ -33,8 +34,8 @@ public sealed class SlowClientAlarmTests
 
     private Alarm? Window(int milliseconds)
     {
-        alarm.Count(IPAddress.Loopback, "default", "", "EVAL", 100_000);
-        alarm.Count(IPAddress.Parse("::ffff:10.0.0.7"), "shop", "reports", "KEYS", 1_000L * milliseconds);
+        alarm.Count(clientId: 7, IPAddress.Loopback, "default", "", "EVAL", 100_000);
+        alarm.Count(clientId: 7, IPAddress.Parse("::ffff:10.0.0.7"), "shop", "reports", "KEYS", 1_000L * milliseconds);
         time.Advance(TimeSpan.FromSeconds(5));
         return alarm.Read();
     }
