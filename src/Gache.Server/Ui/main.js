@@ -405,7 +405,7 @@ repeat(() => Math.max(ALARMS, (state.shards?.length ?? 0) * 150), lookAtAlarms);
 repeat(UNWATCHED, async () => openKey() !== null && !isWatched(openKey()) && refreshValue());
 repeat(() => (isFirstRound ? 50 : NEXT_NODE), lookAtNode);
 repeat(2_000, async () => state.rights.observe && noteDatabases(await sample(ownLeader())) && redrawList());
-repeat(5_000, () => byId('cluster').hidden || lookAtApps(state.rights.observe));
+repeat(5_000, async () => byId('cluster').hidden || lookAtApps(state.rights.observe));
 repeat(2_000, lookAtTop);
 repeat(2_000, lookAtIndexes);
 setInterval(tick, 1_000);
