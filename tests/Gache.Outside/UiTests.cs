@@ -551,6 +551,12 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ClickAsync("#save");
         await page.ShowsAsync("#value pre", "hello");
 
+        using var admin = new Client();
+        (string, string) login = ("Authorization", $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"default:{Password}"))}");
+        await admin.SendAsync(HttpMethod.Put, $"{node.Url}/apps/shop", "{}"u8.ToArray(), login);
+        await page.ViewAsync("cluster");
+        await page.ShowsAsync("#apps", "shop");
+
         async Task LogInAsync(string user)
         {
             await page.RunAsync($"document.getElementById('secret').value = '{Password}'");
