@@ -12,7 +12,7 @@ internal sealed record Neighbour(string Name, int Connections, int Depth, Func<i
     private const string MillisecondScript = "local deadline = os.clock() + 0.001 redis.call('GET', KEYS[1]) "
         + "repeat local sum = 0 for n = 1, 2000 do sum = sum + n end until os.clock() >= deadline return redis.call('INCR', KEYS[1])";
 
-    private const string ReportScript = "local deadline = os.clock() + 0.2 repeat redis.call('GET', KEYS[1]) until os.clock() >= deadline";
+    private const string ReportScript = "local stop = os.clock() + ARGV[1] repeat redis.call('GET', KEYS[1]) until os.clock() >= stop";
 
     private static readonly Neighbour DeepWrites = new("deep-writes", 50, 1_000, static (c, i) => ["SET", $"w:{c}:{i}", LoadProgram.Value]);
 
@@ -27,8 +27,8 @@ internal sealed record Neighbour(string Name, int Connections, int Depth, Func<i
 
         // Without ASYNC, the reply waits until all keys are deleted. So the round covers the whole sweep.
         new("flush", 1, 2, static (_, i) => i == 0 ? ["SELECT", "1"] : ["FLUSHDB"]) { SetUp = FillCache(), RunsOnce = true },
-        new("long-script", 1, 1, static (_, _) => ["EVAL", ReportScript, "1", "report"]),
-        new("endless-script", 1, 1, static (_, _) => ["EVAL", "while true do redis.call('GET', KEYS[1]) end", "1", "report"]),
+        new("long-script", 1, 1, static (_, _) => ["EVAL", ReportScript, "1", "report", "0.2"]),
+        new("endless-script", 1, 1, static (_, _) => ["EVAL", ReportScript, "1", "report", "6"]),
         new("large-hash", 1, 1, static (_, _) => ["HGETALL", "large"]) { SetUp = FillHash("large", 1_000_000) },
         new("medium-hash", 1, 1, static (_, _) => ["HGETALL", "medium"]) { SetUp = FillHash("medium", 100_000) },
         new("small-hash", 1, 1, static (_, _) => ["HGETALL", "small"]) { SetUp = FillHash("small", 10_000) },
