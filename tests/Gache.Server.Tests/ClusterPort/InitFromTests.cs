@@ -264,6 +264,12 @@ public sealed class InitFromTests : IAsyncDisposable
     /// <summary>Reads both keys at both nodes. Checks the slots of each shard.</summary>
     private async Task AssertRestoredAsync(ProcessTests.Run[] runs)
     {
+        // A node that began alone shows one shard with all slots, until gossip has told it of the other.
+        await Polling.UntilAsync(async () =>
+        {
+            using JsonDocument known = JsonDocument.Parse(await GetAsync(runs[0], "/cluster"));
+            return known.RootElement.GetArrayLength() == FormerSlots.Length;
+        });
         foreach ((string key, int owner) in new[] { ("a", 0), ("d", 1) })
         {
             foreach (ProcessTests.Run run in runs) Assert.Equal(key, await GetAsync(run, $"/key/{key}"));
