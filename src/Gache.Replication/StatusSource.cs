@@ -186,12 +186,18 @@ internal sealed class StatusSource(
     }
 
     /// <summary>The order is stable, so the same member takes all long reads. It is the one that is least likely to lead.</summary>
-    private string[] ChooseReaders(MemberStatus[] all) =>
-    [
-        .. all.Where(one => one.Node != state.Identity.Node && one is { IsReachable: true, IsGone: false })
-            .OrderBy(static one => one.IsVoter).ThenBy(static one => one.Priority).ThenByDescending(static one => one.Node)
-            .Select(static one => one.ApiAddress),
-    ];
+    /// <remarks>A leader that hears no other voter has stalled, or will resign. It still names them, or it would stop its shard.</remarks>
+    private string[] ChooseReaders(MemberStatus[] all)
+    {
+        MemberStatus[] others = Array.FindAll(all, one => one.Node != state.Identity.Node && !one.IsGone);
+        bool hearsVoter = Array.Exists(others, static one => one is { IsVoter: true, IsReachable: true });
+        return
+        [
+            .. others.Where(one => one.IsReachable is true || (one.IsVoter && !hearsVoter))
+                .OrderBy(static one => one.IsVoter).ThenBy(static one => one.Priority).ThenByDescending(static one => one.Node)
+                .Select(static one => one.ApiAddress),
+        ];
+    }
 
     private ulong HighestEpoch()
     {
