@@ -11,8 +11,11 @@ public sealed class AppendOnlySourceTests
     public async Task A_folder_gives_the_keys_that_its_server_has(string hasRdbBase)
     {
         await using Shard shard = await Shard.StartAsync(1);
+
+        // With "everysec", Redis keeps acknowledged writes out of its file for up to 2 s while an fsync runs.
         await using RealRedis redis = LiveMove.StartSource(
-            shard.Folder, "--appendonly", "yes", "--aof-use-rdb-preamble", hasRdbBase, "--aof-timestamp-enabled", "yes");
+            shard.Folder, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", hasRdbBase,
+            "--aof-timestamp-enabled", "yes");
         using RespClient source = await redis.ConnectAsync();
         var load = new SourceLoad(source, keys: 60);
         await load.FillAsync();
