@@ -56,6 +56,10 @@ public sealed class BacklogTests : IDisposable
     [InlineData("ZADD {q}:unacked_index 1 tag | HSET {q}:unacked tag LARGE", 95)] // Celery keeps a popped job
     [InlineData("ZADD {q}:retry 1 MEDIUM", 95)] // Sidekiq keeps a failed job
     [InlineData("LPUSH {q}:queue:retry LARGE", 85)]
+    [InlineData("RPUSH {q}:queue:mail SIDEKIQ SIDEKIQ", 95)] // Sidekiq puts jobs back, through any connection of its pool
+    [InlineData("LPUSH {q}:queue:mail SIDEKIQ", 85)]
+    [InlineData("RPUSH {q}:queue:mail LARGE", 85)]
+    [InlineData("RPUSH {q}:archive SIDEKIQ", 85)]
     public void A_command_is_refused_from_the_share_that_its_effects_deserve(string commands, int percent)
     {
         Assert.Equal(CommandEnd.NoBacklogMemory, Run(commands, percent));
@@ -319,6 +323,7 @@ public sealed class BacklogTests : IDisposable
     {
         keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * percent, LimitBytes, isDiskShort, isOvergrown, HasDiskReserve: true);
         string[] lines = commands
+            .Replace("SIDEKIQ", """{"class":"Mail","args":["LARGE"],"jid":"b4a577edbccf1d805744efa9"}""", StringComparison.Ordinal)
             .Replace("LARGE", new string('j', 20_000), StringComparison.Ordinal)
             .Replace("MEDIUM", new string('j', 1_000), StringComparison.Ordinal)
             .Split(" | ");

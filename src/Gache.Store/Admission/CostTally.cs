@@ -47,6 +47,9 @@ internal sealed class CostTally(KeyValueStore store)
     /// <summary>Notes that the command removes a key, even if it creates that key again.</summary>
     public void NoteRemoved(ReadOnlySpan<byte> key) => cost.IsOfWorker |= IsOn && IsListed(key);
 
+    /// <summary>Notes that the command puts a popped job back, in a way that no producer uses.</summary>
+    public void NoteReturnedJob() => listed.IsOnlyForWorkers = true;
+
     /// <summary>Returns true if a limit of listed or indexed keys counts a key that has a value of this type.</summary>
     public bool Counts(ReadOnlySpan<byte> key, ValueKind kind) => IsListed(key) || IsIndexed(key, kind);
 

@@ -36,7 +36,7 @@ public record struct WriteCost
     /// <summary>True if the listed keys have more items afterwards, and a long queue has got some of them.</summary>
     public bool LengthensQueue { get; set; }
 
-    /// <summary>True if the write removes something from listed keys, or if its connection's mark or its key shows a worker.</summary>
+    /// <summary>True if the write removes something from listed keys, or if its mark, its key or its job shows a worker.</summary>
     public bool IsOfWorker { get; set; }
 
     /// <summary>True if the allowance of its connection's mark covers the write.</summary>

@@ -22,6 +22,14 @@ public static class QueueLibraries
         select $"If you use {library.Name}, add {string.Join(',', missing)} to --overflow. "
             + "Otherwise the jobs that its workers keep there can fill the memory, and get lost";
 
+    /// <summary>Returns true if an element that is pushed to the right end of a list is a job that Sidekiq puts back.</summary>
+    /// <remarks>
+    /// Its producers push to the left end. A stopping worker uses any connection of its pool, also one that has popped no job.
+    /// Other programs enqueue at the right end of keys with such names, so only the job's id shows Sidekiq.
+    /// </remarks>
+    public static bool IsReturnedJob(ReadOnlySpan<byte> key, ReadOnlySpan<byte> element) =>
+        key.IndexOf("queue:"u8) >= 0 && element.IndexOf("\"jid\":"u8) >= 0;
+
     /// <summary>Returns true for Celery's <c>unacked</c> and Sidekiq's <c>retry</c> and <c>dead</c>, with any prefix.</summary>
     /// <remarks>
     /// These libraries pop a job on one connection, and may store it on another. Neither the command nor its connection shows the

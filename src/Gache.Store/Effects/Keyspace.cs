@@ -161,6 +161,11 @@ public abstract class Keyspace
     {
     }
 
+    /// <summary>Notes that the present command puts a popped job back. It then counts as a worker's write, on any connection.</summary>
+    public virtual void NoteReturnedJob()
+    {
+    }
+
     /// <summary>Publishes a message, after the command's changes of keys. Only a <see cref="Rehearsal"/> can.</summary>
     /// <param name="topic">1 to <see cref="StoreLimits.MaxTopicBytes"/> bytes.</param>
     /// <param name="message">The message, which is copied.</param>

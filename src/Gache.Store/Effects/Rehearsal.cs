@@ -153,6 +153,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public override void AllowReserve(bool takesJobs = true) => tally.Allow(ReserveShare.Whole, takesJobs);
 
     /// <inheritdoc/>
+    public override void NoteReturnedJob() => tally.NoteReturnedJob();
+
+    /// <inheritdoc/>
     public override void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
     {
         if (!TryReach(key, out int slot)) return;

@@ -1,5 +1,6 @@
 using Gache.Commands.Scratch;
 using Gache.Store;
+using Gache.Store.Backlogs;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.Lists.ListEnd;
@@ -80,6 +81,7 @@ internal static class ListCommands
         for (int i = 2; i < args.Count; i++)
             if (!context.Fits(args.Span(i).Length)) return;
 
+        if (end == Right && QueueLibraries.IsReturnedJob(args.Span(1), args.Span(2))) context.Stored.NoteReturnedJob();
         if (!list.TryPush(end, new Elements(args, 2))) return;
         context.Keys.Notify(KeyEvents.Lists, end == Left ? "lpush"u8 : "rpush"u8, args[1]);
         context.Reply.Number(count + args.Count - 2);

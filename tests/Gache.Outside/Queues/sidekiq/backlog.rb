@@ -15,7 +15,13 @@ Sidekiq.redis = {url: "redis://#{ENV.fetch("ADDRESS")}", size: 40}
 Sidekiq.configure_server do |config|
   config.options[:concurrency] = 25
   config.options[:timeout] = 1 # then a stopping process puts its jobs back
-  config.logger.level = Logger::ERROR
+  config.logger.level = Logger::WARN
+
+  # The pool may put the jobs back through a connection that has popped none, such as the heartbeat's. This makes it certain.
+  config.on(:shutdown) { Sidekiq.redis(&:close) }
+
+  # Sidekiq only warns when it cannot put its jobs back, and exits with 0.
+  config.logger.formatter = ->(_, _, _, text) { text.to_s.start_with?("Failed to requeue") ? abort(text) : "#{text.to_s[0, 200]}\n" }
   config.error_handlers.replace([->(error, _) { warn error.inspect unless error.message == "not repaired yet" }])
 end
 
