@@ -154,6 +154,19 @@ public sealed class LongReadTests : IDisposable
         room.Until("the dead one is not named", () => !leader.Replica.Status.Readers.Contains(reader.ApiAddress), withinTicks: 100);
     }
 
+    [Fact]
+    public void A_leader_that_outlasts_the_silence_of_all_voters_still_names_them()
+    {
+        using var steady = Room.OfVoters(3, core: Room.CoreSizes.WithElectionTicks(150));
+        Seat first = steady.Leader;
+        steady.Loses = (_, to, _) => to == first;
+
+        steady.Until("it hears no voter", () => first.Replica.Status.Members.Count(static member => member.IsReachable is false) == 2);
+
+        Assert.True(first.Leads);
+        Assert.Equal(2, first.Replica.Status.Readers.Count);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]

@@ -30,6 +30,8 @@ internal sealed class Room : IDisposable
 
     public Random Random { get; private init; } = new(1);
 
+    public RaftOptions CoreOptions { get; private init; } = CoreSizes;
+
     public VirtualTime Time { get; } = new(TimeSpan.FromDays(90));
 
     public List<Seat> Seats { get; } = [];
@@ -52,9 +54,9 @@ internal sealed class Room : IDisposable
     public Seat Leader => Seats.Single(seat => seat.Leads);
 
     /// <summary>Returns a shard with this many voters. The first one leads.</summary>
-    public static Room OfVoters(int count, int seed = 1, uint level = FeatureLevels.Latest)
+    public static Room OfVoters(int count, int seed = 1, uint level = FeatureLevels.Latest, RaftOptions? core = null)
     {
-        var room = new Room { Random = new Random(seed) };
+        var room = new Room { Random = new Random(seed), CoreOptions = core ?? CoreSizes };
         Seat first = room.AddSeat();
         first.Found(level: level);
         room.Until("the first leads", () => first.Leads && first.Core.HasCommittedInTerm);

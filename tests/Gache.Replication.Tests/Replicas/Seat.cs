@@ -149,7 +149,7 @@ internal sealed class Seat(Room room, string name) : IBackground
             FeatureLevel = KnownLevel, Zone = Zone, IsSpare = IsSpare, Priority = Priority, Voters = Voters,
         };
         End = null;
-        start = ReplicaStart.OpenOrStaySilent(Disk, Data, who, Room.LogSizes, Room.CoreSizes, room.Random, Options);
+        start = ReplicaStart.OpenOrStaySilent(Disk, Data, who, Room.LogSizes, room.CoreOptions, room.Random, Options);
         if (Indexes is not null) ShardIndexes.AttachTo(start.Store, Indexes);
         Replica = new Replica(new ReplicaParts
         {
