@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using Gache.Node.Problems;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 
 namespace Gache.Node.Access;
@@ -69,7 +70,7 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
     {
         if (!IsProtected || address is null) return false;
         bool isOpen = Required?.Current.IsOptional ?? (keeper.Rules?.FindWithoutPassword(Passwords.DefaultUser) is not null);
-        return isOpen && !IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+        return isOpen && !IPAddress.IsLoopback(address.Unmapped());
     }
 
     /// <summary>Returns the rights of a client that has sent no login: those of its certificate's user, or <see cref="Anyone"/>.</summary>

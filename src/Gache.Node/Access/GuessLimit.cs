@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Net;
+using Gache.Primitives;
 
 namespace Gache.Node.Access;
 
@@ -61,7 +62,7 @@ internal sealed class GuessLimit(TimeProvider time)
     /// <summary>Returns an IPv4 address, or the first half of an IPv6 address: one machine can choose the other half freely.</summary>
     private static ulong NetworkOf(IPAddress address)
     {
-        byte[] bytes = (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).GetAddressBytes();
+        byte[] bytes = address.Unmapped().GetAddressBytes();
         return bytes.Length == sizeof(uint) ? BinaryPrimitives.ReadUInt32BigEndian(bytes) : BinaryPrimitives.ReadUInt64BigEndian(bytes);
     }
 

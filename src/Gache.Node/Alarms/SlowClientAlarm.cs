@@ -1,4 +1,5 @@
 using System.Net;
+using Gache.Primitives;
 using Gache.Replication;
 
 namespace Gache.Node.Alarms;
@@ -26,7 +27,7 @@ internal sealed class SlowClientAlarm(TimeProvider time)
     public void Count(long clientId, IPAddress? host, string user, string name, string command, long microseconds)
     {
         var took = TimeSpan.FromMicroseconds(microseconds);
-        var sender = new Sender(host is { IsIPv4MappedToIPv6: true } ? host.MapToIPv4() : host, user, name, command);
+        var sender = new Sender(host?.Unmapped(), user, name, command);
         lock (gate)
         {
             if (took > longest) longest = took;

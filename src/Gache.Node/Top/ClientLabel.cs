@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Gache.Primitives;
 
 namespace Gache.Node.Top;
 
@@ -23,8 +24,7 @@ internal sealed class ClientLabel(string protocol, EndPoint? remote)
     public byte[] With(string user, string name, string library)
     {
         if (last is { } known && known.User == user && known.Name == name && known.Library == library) return known.Bytes;
-        IPAddress? host = (remote as IPEndPoint)?.Address;
-        if (host is { IsIPv4MappedToIPv6: true }) host = host.MapToIPv4();
+        IPAddress? host = (remote as IPEndPoint)?.Address.Unmapped();
         byte[] bytes = Encoding.UTF8.GetBytes($"{protocol}\n{host}\n{Cut(user)}\n{Cut(name)}\n{Cut(library)}");
         last = new Encoded(user, name, Cut(library), bytes);
         return bytes;

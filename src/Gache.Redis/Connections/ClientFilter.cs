@@ -105,7 +105,7 @@ internal sealed class ClientFilter(long callerId = 0)
     /// <summary>Returns the connections in the order of their ids, without those that are about to close.</summary>
     public RedisSession[] Find(RedisHost server) => [.. server.Sessions.Values.Where(Matches).OrderBy(static one => one.Id)];
 
-    private static string? TextOf(IPAddress? ip) => (ip is { IsIPv4MappedToIPv6: true } ? ip.MapToIPv4() : ip)?.ToString();
+    private static string? TextOf(IPAddress? ip) => ip?.Unmapped().ToString();
 
     private bool Matches(RedisSession one) =>
         (!one.IsEnding || one.Connection.WaitsForClient)

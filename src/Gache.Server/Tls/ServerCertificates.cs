@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 
 namespace Gache.Server.Tls;
@@ -50,7 +51,7 @@ internal sealed class ServerCertificates(ClusterKeys? keys, IReadOnlyList<string
         DateTimeOffset now = clock.GetUtcNow();
         if (own is { } given && given.IsValidAt(now)) return given.Context;
         string name = Uri.CheckHostName(serverName) == UriHostNameType.Unknown ? "" : serverName!.ToLowerInvariant();
-        if (address is { IsIPv4MappedToIPv6: true }) address = address.MapToIPv4();
+        address = address?.Unmapped();
         ClusterKey key = keys.Current;
         if (made.TryGetValue((name, address), out Made? known) && known.Key == key && (now - known.At).Duration() < Renewal)
             return known.Context;
