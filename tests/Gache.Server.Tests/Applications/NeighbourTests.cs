@@ -14,6 +14,9 @@ public sealed class NeighbourTests
 
     private static readonly string Payload = new('p', 10_000);
 
+    /// <summary>Each round opens a connection. Without a pause, the closed ones would use up the machine's ports.</summary>
+    private static readonly TimeSpan ReconnectPause = TimeSpan.FromMilliseconds(20);
+
     [Fact]
     public async Task Beside_a_full_quota_a_leak_and_full_caches_a_fourth_application_gets_no_error_and_workers_lose_no_job()
     {
@@ -40,6 +43,7 @@ public sealed class NeighbourTests
         List<string> done = [];
         try
         {
+            // This polls the caches' progress, and ends at once if one of them fails.
             while (batches.Min() < BatchesToFill && !fourth.IsCompleted)
                 await Task.WhenAny(others, Task.Delay(50, TestContext.Current.CancellationToken)).Unwrap();
 
@@ -102,7 +106,7 @@ public sealed class NeighbourTests
     {
         using RespClient refused = await RespClient.OpenAsync(IPEndPoint.Parse(cluster.Nodes.Api(round % 2)));
         await PlayAsync(refused, $"AUTH {password} => -ERR max number of clients reached");
-        await Task.Delay(20, TestContext.Current.CancellationToken);
+        await Task.Delay(ReconnectPause, TestContext.Current.CancellationToken);
     }
 
     /// <summary>Opens a new connection, and adds a key.</summary>
@@ -110,6 +114,6 @@ public sealed class NeighbourTests
     {
         using RespClient client = await RespClient.OpenAsync(IPEndPoint.Parse(cluster.Nodes.Api(round % 2)));
         await PlayAsync(client, $"AUTH {password} => OK\nSET post:{round} v => OK\nGET post:{round} => \"v\"");
-        await Task.Delay(20, TestContext.Current.CancellationToken);
+        await Task.Delay(ReconnectPause, TestContext.Current.CancellationToken);
     }
 }
