@@ -97,6 +97,9 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        lock (Alive)
+            if (!Alive.Contains(this)) return; // a test and its shard may both dispose a node
+
         await EndAsync();
         lock (Alive) Alive.Remove(this);
         // The output is shown only if the test fails, which is not known here yet.

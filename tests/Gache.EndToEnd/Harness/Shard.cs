@@ -75,10 +75,10 @@ internal sealed class Shard : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns a further node that joins the first one. It is not started. The caller disposes it.</summary>
+    /// <summary>Returns a further node that joins the first one. It is not started.</summary>
     public Node Another(string name) => Add(new Node(name, folder[name], First.Api) { From = folder.Path });
 
-    /// <summary>Lets a further node be found if it leads.</summary>
+    /// <summary>Lets a further node be found if it leads. It ends with the shard at the latest.</summary>
     public Node Add(Node node)
     {
         added.Add(node);
@@ -168,7 +168,7 @@ internal sealed class Shard : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (Node node in Nodes) await node.DisposeAsync();
+        foreach (Node node in Nodes.Concat(added)) await node.DisposeAsync();
         Client.Dispose();
         folder.Dispose();
     }
