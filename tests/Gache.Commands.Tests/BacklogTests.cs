@@ -55,6 +55,7 @@ public sealed class BacklogTests : IDisposable
     [InlineData("DEL {q}:state | HSET {q}:state name processing server MEDIUM", 95)] // Hangfire begins a job
     [InlineData("ZADD {q}:unacked_index 1 tag | HSET {q}:unacked tag LARGE", 95)] // Celery keeps a popped job
     [InlineData("ZADD {q}:retry 1 MEDIUM", 95)] // Sidekiq keeps a failed job
+    [InlineData("ZADD {q}:rq:wip:mail 1 a | HSET {q}:rq:job:a status started", 95)] // RQ begins a job in a forked child
     [InlineData("LPUSH {q}:queue:retry LARGE", 85)]
     [InlineData("RPUSH {q}:queue:mail SIDEKIQ SIDEKIQ", 95)] // Sidekiq puts jobs back, through any connection of its pool
     [InlineData("LPUSH {q}:queue:mail SIDEKIQ", 85)]

@@ -33,7 +33,8 @@ public sealed class ApplicationTransferTests
 
         string[] expected = await old.AskLinesAsync(Reads);
         Assert.Equal(AllDatabases.Length, expected.Count(static reply => reply == ":6"));
-        using RespClient shop = await LogInAsync(await AddAsync("shop")), blog = await LogInAsync(await AddAsync("blog"));
+        using RespClient shop = await LogInAsync(await shard.AddApplicationAsync("shop"));
+        using RespClient blog = await LogInAsync(await shard.AddApplicationAsync("blog"));
         using RespClient root = await LogInAsync(Password);
         foreach (RespClient other in (RespClient[])[blog, root]) Assert.Equal("OK", await other.AskLineAsync("MSET s other more other"));
 
@@ -48,12 +49,6 @@ public sealed class ApplicationTransferTests
         using RespClient loaded = await target.ConnectAsync();
         await Wait.UntilAsync("Redis has loaded the file", async () => await loaded.AskLineAsync("PING") == "PONG");
         Assert.Equal(expected, await loaded.AskLinesAsync(Reads));
-
-        async Task<string> AddAsync(string name)
-        {
-            Answer added = await shard.Client.SendAsync(HttpMethod.Put, $"{shard.First.Url}/apps/{name}", [.. "{}"u8]);
-            return System.Text.Json.JsonElement.Parse(added.Text).GetProperty("password").GetString()!;
-        }
 
         async Task<RespClient> LogInAsync(string password)
         {

@@ -57,6 +57,9 @@ public record struct WriteCost
         : !LengthensQueue && IsTemporary ? WriteRank.Result
         : WriteRank.Producer;
 
+    /// <summary>True if the write adds a job under a quota. Workers push small items to short keys, too, before they have a mark.</summary>
+    internal readonly bool AddsJobUnderQuota => LengthensQueue || (AddsItems && Quota?.GrowthBytes > LargeBytes);
+
     /// <summary>The growth of the listed keys that meets the memory limit.</summary>
     internal readonly long? ListedMemoryBytes => ListedBytes - Math.Min(0, OverflowBytes);
 

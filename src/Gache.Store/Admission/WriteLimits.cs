@@ -62,7 +62,7 @@ public readonly record struct WriteLimits(
     {
         if (quota.GrowthBytes <= 0 || cost.MovesJobs) return false;
         long ceilingBytes = cost.IsOfWorker || cost.IsAllowed ? quota.MaxBytes / 100 * WorkerPercentOfQuota
-            : cost.AddsItems ? quota.MaxBytes / 100 * ProducerPercentOfQuota
+            : cost.AddsJobUnderQuota ? quota.MaxBytes / 100 * ProducerPercentOfQuota
             : quota.MaxBytes;
         return quota.UsedBytes + (cost.IsGroup ? quota.GrowthBytes : 0) >= ceilingBytes;
     }

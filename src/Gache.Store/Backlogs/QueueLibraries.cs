@@ -30,14 +30,14 @@ public static class QueueLibraries
     public static bool IsReturnedJob(ReadOnlySpan<byte> key, ReadOnlySpan<byte> element) =>
         key.IndexOf("queue:"u8) >= 0 && element.IndexOf("\"jid\":"u8) >= 0;
 
-    /// <summary>Returns true for Celery's <c>unacked</c> and Sidekiq's <c>retry</c> and <c>dead</c>, with any prefix.</summary>
+    /// <summary>Returns true for Celery's <c>unacked</c>, Sidekiq's <c>retry</c> and <c>dead</c>, and RQ's <c>rq:wip:</c>.</summary>
     /// <remarks>
     /// These libraries pop a job on one connection, and may store it on another. Neither the command nor its connection shows the
-    /// worker then, and a refusal would lose the job.
+    /// worker then, and a refusal would lose the job. The keys may have any prefix.
     /// </remarks>
     internal static bool IsOnlyForWorkers(ReadOnlySpan<byte> key, ValueKind kind) => kind == ValueKind.Hash
         ? key.EndsWith("unacked"u8)
-        : kind == ValueKind.SortedSet && (key.EndsWith("retry"u8) || key.EndsWith("dead"u8));
+        : kind == ValueKind.SortedSet && (key.EndsWith("retry"u8) || key.EndsWith("dead"u8) || key.IndexOf("rq:wip:"u8) >= 0);
 
     private static bool IsIn(CacheKeys listed, int database, string name) =>
         listed.Contains(Databases.KeyOf(database, Encoding.ASCII.GetBytes(name)).Span);

@@ -100,6 +100,14 @@ internal sealed class Shard : IAsyncDisposable
         static async Task<bool> NamesItselfAsync(Node node) => (await node.ClusterAsync())?.GetProperty("leader").GetString() == node.Api;
     }, within);
 
+    /// <summary>Adds an application, and returns its password. A quota of 0 is none.</summary>
+    public async Task<string> AddApplicationAsync(string name, long memoryBytes = 0)
+    {
+        byte[] options = System.Text.Encoding.UTF8.GetBytes(memoryBytes == 0 ? "{}" : $$"""{"memoryBytes":{{memoryBytes}}}""");
+        Answer added = await Client.SendAsync(HttpMethod.Put, $"{First.Url}/apps/{name}", options);
+        return JsonElement.Parse(added.Text).GetProperty("password").GetString()!;
+    }
+
     /// <summary>Transfers the leadership to a node, unless it leads already, and waits until it does.</summary>
     public Task TransferToAsync(Node node) => Wait.UntilAsync($"{node.Name} leads", async () =>
     {

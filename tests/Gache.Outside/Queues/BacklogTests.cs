@@ -13,6 +13,7 @@ public sealed class BacklogTests
     [Theory]
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     public async Task Sidekiq_recovers_from_a_backlog(BacklogLimit limit)
     {
@@ -32,6 +33,7 @@ public sealed class BacklogTests
     [Theory]
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     public async Task Celery_recovers_from_a_backlog(BacklogLimit limit)
     {
@@ -52,6 +54,7 @@ public sealed class BacklogTests
     [Theory]
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     public async Task BullMQ_recovers_from_a_backlog(BacklogLimit limit)
     {
@@ -69,6 +72,7 @@ public sealed class BacklogTests
     [Theory]
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.Quota)]
     public async Task RQ_recovers_from_a_backlog(BacklogLimit limit)
     {
         await using BacklogTrial trial = await BacklogTrial.StartAsync("RQ", limit, "rq:", Python, "-m", "backlog");
@@ -86,6 +90,7 @@ public sealed class BacklogTests
     [Theory]
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
+    [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     public async Task Hangfire_recovers_from_a_backlog(BacklogLimit limit)
     {

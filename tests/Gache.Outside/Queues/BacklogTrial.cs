@@ -23,13 +23,15 @@ internal sealed class BacklogTrial : IAsyncDisposable
     private readonly List<ChildProcess> workers = [];
     private readonly List<string[]> workerCommands = [];
     private readonly Stopwatch clock = Stopwatch.StartNew();
+    private readonly string? password;
     private FullBacklog? full;
 
-    private BacklogTrial(string name, string[] program, BacklogLimit limit, Shard shard, Node follower)
+    private BacklogTrial(string name, string[] program, BacklogLimit limit, Shard shard, Node follower, string? password = null)
     {
-        (this.name, this.program, this.limit, this.shard, Follower) = (name, program, limit, shard, follower);
+        (this.name, this.program, this.limit, this.shard, Follower, this.password) = (name, program, limit, shard, follower, password);
         journal = new JobJournal(shard.Folder["journal"]);
-        Variables = new() { ["ADDRESS"] = Follower.Api, ["JOBS"] = $"{Jobs}" };
+        string login = password is null ? "" : $":{password}@";
+        Variables = new() { ["URL"] = $"redis://{login}{Follower.Api}/0", ["JOBS"] = $"{Jobs}" };
     }
 
     /// <summary>The environment of the queue's processes.</summary>
@@ -49,6 +51,7 @@ internal sealed class BacklogTrial : IAsyncDisposable
     public static async Task<BacklogTrial> StartAsync(string name, BacklogLimit limit, string keys, params string[] program)
     {
         Assert.True(JobsWithoutLimit > 0 && JobsWithoutLimit % 10 == 0, "GACHE_BACKLOG_JOBS must be a multiple of 10");
+        if (limit == BacklogLimit.Quota) return await StartAsApplicationAsync(name, program);
         string[] options = limit == BacklogLimit.None
             ? ["--redis-mode", "standalone"]
             : ["--redis-mode", "standalone", "--max-memory", "32MiB", "--overflow", $"{keys},{FullBacklog.Queue}", .. Shard.Steady];
@@ -81,7 +84,7 @@ internal sealed class BacklogTrial : IAsyncDisposable
     public async Task FillAsync()
     {
         await RunAsync("fill", limit == BacklogLimit.None ? KillOnRequestAsync : static _ => Task.CompletedTask);
-        if (limit != BacklogLimit.None) full = await FullBacklog.StartAsync(Follower, limit);
+        if (limit != BacklogLimit.None) full = await FullBacklog.StartAsync(Follower, limit, password);
         journal.Refresh();
         Assert.Equal(0, journal.Done);
         await File.WriteAllTextAsync(shard.Folder["hold"], "");
@@ -115,6 +118,21 @@ internal sealed class BacklogTrial : IAsyncDisposable
         if (full is not null) await full.DisposeAsync();
         journal.Dispose();
         await shard.DisposeAsync();
+    }
+
+    private static async Task<BacklogTrial> StartAsApplicationAsync(string name, string[] program)
+    {
+        Shard shard = await Shard.StartWithPasswordAsync("root", Shard.Steady);
+        try
+        {
+            string password = await shard.AddApplicationAsync("shop", memoryBytes: 24 << 20);
+            return new BacklogTrial(name, program, BacklogLimit.Quota, shard, shard.Nodes[^1], password);
+        }
+        catch
+        {
+            await shard.DisposeAsync();
+            throw;
+        }
     }
 
     private async Task AssertSuccessAsync(ChildProcess step) =>

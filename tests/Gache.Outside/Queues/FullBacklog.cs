@@ -2,7 +2,7 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside.Queues;
 
-/// <summary>The limit of <c>--overflow</c> that a backlog meets.</summary>
+/// <summary>The limit that a backlog meets.</summary>
 public enum BacklogLimit
 {
     /// <summary>The nodes have their default limits, and no list.</summary>
@@ -13,6 +13,9 @@ public enum BacklogLimit
 
     /// <summary>Large jobs have filled the disk of a follower.</summary>
     Disk,
+
+    /// <summary>Small jobs have filled the quota of an application. The nodes have no list.</summary>
+    Quota,
 }
 
 /// <summary>A producer that takes all space that workers free, and an application that stores sessions beside it.</summary>
@@ -33,9 +36,10 @@ internal sealed class FullBacklog : IAsyncDisposable
     private FullBacklog(RespClient client, string job) => (this.client, this.job) = (client, job);
 
     /// <summary>Pushes jobs until one is refused, and goes on in the background.</summary>
-    public static async Task<FullBacklog> StartAsync(Node node, BacklogLimit limit)
+    public static async Task<FullBacklog> StartAsync(Node node, BacklogLimit limit, string? password)
     {
         var backlog = new FullBacklog(await RespClient.OpenAsync(node.Port), new('j', limit == BacklogLimit.Disk ? 20_000 : 1_500));
+        if (password is not null) Assert.Equal("OK", await backlog.client.AskAsync("AUTH", password));
         foreach (int count in new[] { 100, 1 })
         {
             string reply;

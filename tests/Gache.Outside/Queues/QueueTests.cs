@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside.Queues;
@@ -30,16 +29,9 @@ public sealed class QueueTests
     public async Task Two_applications_run_the_same_queues_while_the_leader_is_killed()
     {
         await using Shard shard = await Shard.StartWithPasswordAsync("root", "--request-timeout", "30s");
-        string[] passwords = [await AddAsync("shop"), await AddAsync("blog")];
+        string[] passwords = [await shard.AddApplicationAsync("shop", 64 << 20), await shard.AddApplicationAsync("blog", 64 << 20)];
 
         AssertNoneLost(await QueueTrial.WithDefaults(jobs: 100, kills: 1).RunAsync(shard, passwords));
-
-        async Task<string> AddAsync(string name)
-        {
-            byte[] options = [.. """{"memoryBytes":67108864}"""u8];
-            Answer added = await shard.Client.SendAsync(HttpMethod.Put, $"{shard.First.Url}/apps/{name}", options);
-            return JsonElement.Parse(added.Text).GetProperty("password").GetString()!;
-        }
     }
 
     private static void AssertNoneLost(QueueResult[] results)

@@ -37,6 +37,8 @@ public sealed class LimitTests
 
         // A worker that starts now has popped nothing yet. Its registration fits, but other keys end at the quota, too.
         await PlayAsync(worker, "SET {b}mutex v NX PX 60000 => OK\nHSET {b}worker birth now => :1\nSADD {b}workers 1 => :1");
+        await PlayAsync(worker, "RPUSH {b}worker:queues default => :1\nZADD {b}marker 0 0 => :1\nLPUSH {b}queue small => -OOM");
+        Assert.StartsWith("-OOM", await producer.AskAsync("LPUSH", "{b}other", Job, Job, Job), StringComparison.Ordinal);
         for (int i = 0; await producer.AskAsync("SET", $"{{b}}page{i}", Job) == "OK"; i++) Assert.InRange(i, 0, 30);
         await PlayAsync(producer, $"SET {{b}}small v => -OOM\nCONFIG GET maxmemory => [\"maxmemory\" \"{QuotaBytes}\"]");
         Assert.Equal(":1", await other.AskAsync("LPUSH", "{b}queue", Job));

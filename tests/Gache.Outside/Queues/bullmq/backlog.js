@@ -10,8 +10,8 @@ const PAYLOAD = 'x'.repeat(1000)
 const BATCH = 1000
 
 const journal = openSync('journal', 'a')
-const [host, port] = process.env.ADDRESS.split(':')
-const connection = { host, port: Number(port) }
+const { hostname, port, password } = new URL(process.env.URL)
+const connection = { host: hostname, port: Number(port), password }
 const queue = new Queue('backlog', { connection })
 
 let stop

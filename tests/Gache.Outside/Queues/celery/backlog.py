@@ -15,7 +15,7 @@ PRODUCERS = 4
 PAYLOAD = 'x' * 1000
 
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
-app = Celery('backlog', broker=f'redis://{os.environ["ADDRESS"]}/0')
+app = Celery('backlog', broker=os.environ['URL'])
 
 # Without a second thread, SIGTERM aborts the job of a solo worker, and Celery loses it on Redis, too.
 threading.Thread(target=threading.Event().wait, daemon=True).start()

@@ -11,7 +11,7 @@ JOBS = int(os.environ['JOBS'])
 PAYLOAD = 'x' * 1000
 
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
-redis = Redis.from_url(f'redis://{os.environ["ADDRESS"]}')
+redis = Redis.from_url(os.environ['URL'])
 queue = Queue(connection=redis)
 
 

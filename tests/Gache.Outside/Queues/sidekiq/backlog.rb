@@ -11,7 +11,7 @@ PAYLOAD = "x" * 1000
 POLLERS = 16
 JOURNAL = File.open("journal", "a").tap { |file| file.sync = true }
 
-Sidekiq.redis = {url: "redis://#{ENV.fetch("ADDRESS")}", size: 40}
+Sidekiq.redis = {url: ENV.fetch("URL"), size: 40, network_timeout: 60} # a busy machine may pause a node
 Sidekiq.configure_server do |config|
   config.options[:concurrency] = 25
   config.options[:timeout] = 1 # then a stopping process puts its jobs back
