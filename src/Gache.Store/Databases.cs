@@ -100,8 +100,12 @@ public static class Databases
 
     private static int PrefixBytesOf(int database) => database < Count ? Prefixes[database].Length : ReservedKeys.Prefix.Length + 3;
 
-    private static byte[] WideKeyOf(int database, ReadOnlySpan<byte> name) =>
-        [.. ReservedKeys.Prefix, (byte)(TopBit | (database >> 14)), (byte)(TopBit | (database >> 7)), (byte)(TopBit | database), .. name];
+    private static byte[] WideKeyOf(int database, ReadOnlySpan<byte> name)
+    {
+        // With single bytes between the spans, the compiler would build a list, and allocate four times for each key.
+        ReadOnlySpan<byte> number = [(byte)(TopBit | (database >> 14)), (byte)(TopBit | (database >> 7)), (byte)(TopBit | database)];
+        return [.. ReservedKeys.Prefix, .. number, .. name];
+    }
 
     private static byte[] Digits(int number) => number < 10 ? [(byte)('0' + number)] : [(byte)'1', (byte)('0' + number - 10)];
 }
