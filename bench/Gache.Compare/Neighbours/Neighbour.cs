@@ -9,7 +9,8 @@ namespace Gache.Compare.Neighbours;
 /// <param name="CommandOf">Returns the command for a connection's number and a position in its pipeline.</param>
 internal sealed record Neighbour(string Name, int Connections, int Depth, Func<int, int, string[]> CommandOf)
 {
-    private const string MillisecondScript = "local deadline = os.clock() + 0.001 redis.call('GET', KEYS[1]) "
+    /// <summary>A script that computes for a millisecond, and then writes its key.</summary>
+    public const string MillisecondScript = "local deadline = os.clock() + 0.001 redis.call('GET', KEYS[1]) "
         + "repeat local sum = 0 for n = 1, 2000 do sum = sum + n end until os.clock() >= deadline return redis.call('INCR', KEYS[1])";
 
     private const string ReportScript = "local stop = os.clock() + ARGV[1] repeat redis.call('GET', KEYS[1]) until os.clock() >= stop";
