@@ -61,6 +61,9 @@ public sealed class BacklogTests : IDisposable
     [InlineData("LPUSH {q}:queue:mail SIDEKIQ", 85)]
     [InlineData("RPUSH {q}:queue:mail LARGE", 85)]
     [InlineData("RPUSH {q}:archive SIDEKIQ", 85)]
+    [InlineData("RPUSH {q}:resque:queue:chat RESQUE", 85)]
+    [InlineData("HSET {q}:job:7 args small | EXPIRE {q}:job:7 60", 85)] // Hangfire stores a job, and enqueues it later
+    [InlineData("HSET {q}:job:7:state name enqueued", 94)]
     public void A_command_is_refused_from_the_share_that_its_effects_deserve(string commands, int percent)
     {
         Assert.Equal(CommandEnd.NoBacklogMemory, Run(commands, percent));
@@ -324,7 +327,8 @@ public sealed class BacklogTests : IDisposable
     {
         keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * percent, LimitBytes, isDiskShort, isOvergrown, HasDiskReserve: true);
         string[] lines = commands
-            .Replace("SIDEKIQ", """{"class":"Mail","args":["LARGE"],"jid":"b4a577edbccf1d805744efa9"}""", StringComparison.Ordinal)
+            .Replace("SIDEKIQ", """{"queue":"mail","args":["LARGE"],"jid":"b4a577edbccf1d805744efa9"}""", StringComparison.Ordinal)
+            .Replace("RESQUE", """{"class":"Chat","args":[{"jid":"ann@example.org","text":"LARGE"}]}""", StringComparison.Ordinal)
             .Replace("LARGE", new string('j', 20_000), StringComparison.Ordinal)
             .Replace("MEDIUM", new string('j', 1_000), StringComparison.Ordinal)
             .Split(" | ");

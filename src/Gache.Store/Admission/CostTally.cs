@@ -19,7 +19,7 @@ internal sealed class CostTally(KeyValueStore store)
     private const int ShortQueueItems = 100;
 
     private WriteCost cost;
-    private (int Keys, long Items, long HiddenBytes, bool GrowsQueue, bool GrowsStream, bool IsOnlyForWorkers) listed;
+    private (int Keys, long Items, long HiddenBytes, bool GrowsQueue, bool GrowsStream, bool HasNewJob, bool IsOnlyForWorkers) listed;
 
     /// <summary>The limits of the rehearsal.</summary>
     public WriteLimits Limits
@@ -103,7 +103,11 @@ internal sealed class CostTally(KeyValueStore store)
         cost.IsOfWorker |= now.Items < old.Items && now.Kind != ValueKind.Stream; // producers trim streams
         listed.Items += now.QueuedItems - old.QueuedItems;
         listed.IsOnlyForWorkers |= QueueLibraries.IsOnlyForWorkers(key, now.Kind);
-        if (now.Items <= Math.Max(old.Items, ShortQueueItems)) return;
+        listed.HasNewJob |= old.Items == 0 && QueueLibraries.IsJob(key, now.Kind);
+
+        // A quota is small, so a few short queues could take the space that a worker needs to start.
+        bool isQueue = now.Items > ShortQueueItems || (cost.Quota is not null && !QueueLibraries.HoldsNoJobs(key));
+        if (!isQueue || now.Items <= old.Items) return;
         listed.GrowsQueue |= now.Kind is ValueKind.List or ValueKind.SortedSet;
         listed.GrowsStream |= now.Kind is ValueKind.Stream;
     }
@@ -146,8 +150,7 @@ internal sealed class CostTally(KeyValueStore store)
         cost.ListedBytes = cost.Quota is null ? bytes : null; // the limits of --overflow do not hold for an application
 
         // A stream beside other keys is a log of events, and no queue.
-        cost.AddsItems = listed.Items > 0;
-        cost.LengthensQueue = cost.AddsItems && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1));
+        cost.LengthensQueue = listed.HasNewJob || (listed.Items > 0 && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1)));
 
         // The memory that hidden or unlisted keys free holds no job, so a mark gets none of it.
         long jobBytes = Math.Min(listedBytes + listed.HiddenBytes, Math.Max(0, growthBytes + listed.HiddenBytes));

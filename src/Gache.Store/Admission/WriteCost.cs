@@ -30,10 +30,7 @@ public record struct WriteCost
     /// <summary>True if a changed listed key expires.</summary>
     public bool Expires { get; set; }
 
-    /// <summary>True if the listed keys have more items afterwards, as after the push of a job.</summary>
-    public bool AddsItems { get; set; }
-
-    /// <summary>True if the listed keys have more items afterwards, and a long queue has got some of them.</summary>
+    /// <summary>True if the listed keys have more items afterwards and a queue has got some of them, or if they have a new job.</summary>
     public bool LengthensQueue { get; set; }
 
     /// <summary>True if the write removes something from listed keys, or if its mark, its key or its job shows a worker.</summary>
@@ -56,9 +53,6 @@ public record struct WriteCost
         : IsAllowed ? WriteRank.Other
         : !LengthensQueue && IsTemporary ? WriteRank.Result
         : WriteRank.Producer;
-
-    /// <summary>True if the write adds a job under a quota. Workers push small items to short keys, too, before they have a mark.</summary>
-    internal readonly bool AddsJobUnderQuota => LengthensQueue || (AddsItems && Quota?.GrowthBytes > LargeBytes);
 
     /// <summary>The growth of the listed keys that meets the memory limit.</summary>
     internal readonly long? ListedMemoryBytes => ListedBytes - Math.Min(0, OverflowBytes);

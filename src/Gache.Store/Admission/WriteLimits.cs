@@ -21,6 +21,9 @@ public readonly record struct WriteLimits(
     /// <summary>The ceiling of its producers. A worker that starts has no mark yet, and must be able to register itself.</summary>
     private const int ProducerPercentOfQuota = 95;
 
+    /// <summary>An allowance raises a ceiling only by this much, because each new connection of a producer can get one.</summary>
+    private const int AllowancePercentOfQuota = 3;
+
     /// <summary>Returns true if eviction is about to free memory of an application; null if nothing is evicted.</summary>
     public Func<int, bool>? MakesSpaceFor { get; init; }
 
@@ -61,9 +64,9 @@ public readonly record struct WriteLimits(
     private static bool ExceedsQuota(in WriteCost cost, in QuotaUse quota)
     {
         if (quota.GrowthBytes <= 0 || cost.MovesJobs) return false;
-        long ceilingBytes = cost.IsOfWorker || cost.IsAllowed ? quota.MaxBytes / 100 * WorkerPercentOfQuota
-            : cost.AddsJobUnderQuota ? quota.MaxBytes / 100 * ProducerPercentOfQuota
-            : quota.MaxBytes;
+        int percent = cost.IsOfWorker ? WorkerPercentOfQuota
+            : (cost.LengthensQueue ? ProducerPercentOfQuota : 100) + (cost.IsAllowed ? AllowancePercentOfQuota : 0);
+        long ceilingBytes = quota.MaxBytes + (quota.MaxBytes / 100 * (percent - 100));
         return quota.UsedBytes + (cost.IsGroup ? quota.GrowthBytes : 0) >= ceilingBytes;
     }
 

@@ -105,6 +105,7 @@ internal sealed class Shard : IAsyncDisposable
     {
         byte[] options = System.Text.Encoding.UTF8.GetBytes(memoryBytes == 0 ? "{}" : $$"""{"memoryBytes":{{memoryBytes}}}""");
         Answer added = await Client.SendAsync(HttpMethod.Put, $"{First.Url}/apps/{name}", options);
+        Assert.True(added.Status is 200 or 201, added.Text);
         return JsonElement.Parse(added.Text).GetProperty("password").GetString()!;
     }
 

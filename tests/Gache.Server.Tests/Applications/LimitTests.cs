@@ -37,8 +37,8 @@ public sealed class LimitTests
 
         // A worker that starts now has popped nothing yet. Its registration fits, but other keys end at the quota, too.
         await PlayAsync(worker, "SET {b}mutex v NX PX 60000 => OK\nHSET {b}worker birth now => :1\nSADD {b}workers 1 => :1");
-        await PlayAsync(worker, "RPUSH {b}worker:queues default => :1\nZADD {b}marker 0 0 => :1\nLPUSH {b}queue small => -OOM");
-        Assert.StartsWith("-OOM", await producer.AskAsync("LPUSH", "{b}other", Job, Job, Job), StringComparison.Ordinal);
+        await PlayAsync(worker, "RPUSH {b}server:queues default => :1\nZADD {b}mail:marker 0 0 => :1\nLPUSH {b}reply.pidbox hello => :1");
+        await PlayAsync(producer, "LPUSH {b}queue small => -OOM\nLPUSH {b}short small => -OOM\nHSET {b}:job:1 args small => -OOM");
         for (int i = 0; await producer.AskAsync("SET", $"{{b}}page{i}", Job) == "OK"; i++) Assert.InRange(i, 0, 30);
         await PlayAsync(producer, $"SET {{b}}small v => -OOM\nCONFIG GET maxmemory => [\"maxmemory\" \"{QuotaBytes}\"]");
         Assert.Equal(":1", await other.AskAsync("LPUSH", "{b}queue", Job));
@@ -59,6 +59,26 @@ public sealed class LimitTests
         await PlayAsync(producer, "SET {b}small v => OK");
         await cluster.AskAsync(HttpMethod.Patch, "/apps/shop", $$"""{"memoryBytes":{{QuotaBytes}}}""");
         await PlayAsync(producer, "SET {b}more v => -OOM\nFLUSHDB => OK\nSET {b}more v => OK");
+    }
+
+    /// <summary>Each web request has a new connection. It ends a session, which gives it an allowance, and enqueues a job.</summary>
+    [Fact]
+    public async Task Producers_with_short_connections_leave_space_for_workers()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        string password = await cluster.AddAsync("shop", $$"""{"memoryBytes":{{QuotaBytes}}}""");
+        RespClient worker = await cluster.LogInAsync(0, password);
+        for (int jobs = 0; (await worker.AskAsync("LPUSH", "{b}queue", Job))[0] == ':'; jobs++) Assert.InRange(jobs, 0, 1_000);
+
+        for (int requests = 0; ; requests++)
+        {
+            Assert.InRange(requests, 0, 200);
+            using RespClient request = await cluster.LogInAsync(0, password);
+            await request.AskLinesAsync(["SET {b}session cart", "DEL {b}session"]);
+            if ((await request.AskAsync("LPUSH", "{b}queue", Job))[0] != ':') break;
+        }
+
+        await PlayAsync(worker, $"HSET {{b}}worker birth now => :1\nZADD {{b}}retry 1 {Job} => :1");
     }
 
     [Fact]
