@@ -20,9 +20,10 @@ namespace Gache.Redis.Admin;
 /// <summary>Writes the answer to INFO, with the lines that clients and monitoring tools read. All figures are those of this node.</summary>
 internal sealed class InfoText
 {
-    /// <summary>How long INFO waits for a busy store. It then shows the last known numbers of keys, or of unsaved changes.</summary>
+    /// <summary>How long INFO waits for a busy store. It then shows the last known figures of its keys.</summary>
     private static readonly TimeSpan LongestCount = TimeSpan.FromMilliseconds(250);
 
+    private static readonly Section Memory = new("Memory", Rights.Observe, static info => info.WriteMemory());
     private static readonly Section Persistence = new("Persistence", Rights.None, static info => info.WritePersistence());
     private static readonly Section Keyspace = new("Keyspace", Rights.Observe, static info => info.WriteKeyspace());
 
@@ -30,7 +31,7 @@ internal sealed class InfoText
     [
         new("Server", Rights.None, static info => info.WriteServer()),
         new("Clients", Rights.None, static info => info.WriteClients()),
-        new("Memory", Rights.Observe, static info => info.WriteMemory()),
+        Memory,
         Persistence,
         new("Stats", Rights.Observe, static info => info.WriteStats()),
         new("Replication", Rights.None, static info => info.WriteReplication()),
@@ -80,8 +81,8 @@ internal sealed class InfoText
         return Write(new InfoText(session.Host, grant, session.SeenAs(grant), newer), args);
     }
 
-    /// <summary>Returns true if the wanted sections have the numbers of keys.</summary>
-    public static bool CountsKeys(RespArgs args) => Keyspace.IsWantedBy(args) || Persistence.IsWantedBy(args);
+    /// <summary>Returns true if the wanted sections have the number or the memory of the keys.</summary>
+    public static bool CountsKeys(RespArgs args) => Keyspace.IsWantedBy(args) || Persistence.IsWantedBy(args) || Memory.IsWantedBy(args);
 
     /// <summary>Answers with the keys that the store has at present. The status may lack the last acknowledged writes.</summary>
     public static async Task AnswerWithKeysAsync(RedisSession session, RespArgs args, RespWriter reply)
@@ -96,6 +97,7 @@ internal sealed class InfoText
                 Databases = store.DatabaseSizes(),
                 Applications = store.ApplicationSizes(),
                 Revision = store.Revision,
+                StoreBytes = store.Bytes,
             });
             if (!counting.IsCompleted)
             {
@@ -191,7 +193,7 @@ internal sealed class InfoText
     {
         Size("used_memory", status?.StoreBytes ?? 0);
         Size("used_memory_rss", Environment.WorkingSet);
-        Size("used_memory_peak", status?.PeakStoreBytes ?? 0);
+        Size("used_memory_peak", server.Counters.RaisePeak(Math.Max(status?.PeakStoreBytes ?? 0, status?.StoreBytes ?? 0)));
         Line("used_memory_dataset", status?.StoreBytes ?? 0);
         Line("overflow_bytes", status?.OverflowBytes ?? 0);
         Line("overflow_disk_bytes", status?.ColdBytes ?? 0);

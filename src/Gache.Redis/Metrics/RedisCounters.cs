@@ -20,6 +20,7 @@ internal sealed class RedisCounters
     private long bytesIn;
     private long bytesOut;
     private long refusedConnections;
+    private long peakBytes;
 
     /// <summary>The bytes that clients have sent.</summary>
     public long BytesIn => Interlocked.Read(ref bytesIn);
@@ -62,6 +63,12 @@ internal sealed class RedisCounters
 
     /// <summary>Counts a connection that was refused.</summary>
     public void CountRefusedConnection() => Interlocked.Increment(ref refusedConnections);
+
+    /// <summary>Notes a size of the store in bytes, and returns the highest so far. The replica's own peak misses a short one.</summary>
+    public long RaisePeak(long bytes)
+    {
+        lock (sampling) return peakBytes = Math.Max(peakBytes, bytes);
+    }
 
     /// <summary>Returns the counters of a command.</summary>
     public CommandCounts Of(RedisCommand command) => commands[command.Index];

@@ -118,6 +118,25 @@ public sealed partial class MonitoringTests
     }
 
     [Fact]
+    public async Task Info_memory_includes_the_last_write_and_its_peak_never_falls()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        long empty = await FigureAsync("used_memory");
+        for (int bytes = 100_000; bytes < 600_000; bytes += 100_000)
+        {
+            await client.AskAsync("SET", "k", new string('x', bytes));
+            long full = await FigureAsync("used_memory");
+            Assert.InRange(full, empty + bytes, long.MaxValue);
+            await client.AskLineAsync("DEL k");
+            Assert.InRange(await FigureAsync("used_memory_peak"), full, long.MaxValue);
+        }
+
+        async Task<long> FigureAsync(string name) =>
+            long.Parse((await client.AskAsync("INFO", "memory")).Split($"\n{name}:")[1].Split('\r')[0], CultureInfo.InvariantCulture);
+    }
+
+    [Fact]
     public void Counters_tell_only_so_many_kinds_of_errors_apart()
     {
         var counters = new RedisCounters();
