@@ -1,4 +1,4 @@
-// The scenarios of the libraries for .NET. The arguments are host:port for each of two application servers.
+// The scenarios of the libraries for .NET. The arguments are [user:password@]host:port for each of two application servers.
 // tests/Gache.Outside/Libraries/DESIGN.md describes what the test expects of this program.
 using Gache.RedisLibraries;
 

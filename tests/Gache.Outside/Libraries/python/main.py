@@ -1,4 +1,4 @@
-# The scenarios of redis-py and Django. The arguments are host:port for each of two application servers.
+# The scenarios of redis-py and Django. The arguments are [user:password@]host:port for each of two application servers.
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
