@@ -40,6 +40,19 @@ public sealed partial class MetricsTests
         Assert.Matches("""gache_raft_member_lag\{[^}]*member="127.0.0.1:8001"[^}]*\} 0""", text);
     }
 
+    [Fact]
+    public async Task A_scrape_repeats_no_figure_of_the_one_before()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+
+        for (int scrape = 0; scrape < 5; scrape++)
+        {
+            string collections = Value((await node.AskAsync("GET", "/metrics")).Text, "gache_process_gc_collections_total");
+            GC.Collect(0);
+            Assert.NotEqual(collections, Value((await node.AskAsync("GET", "/metrics")).Text, "gache_process_gc_collections_total"));
+        }
+    }
+
     private static bool IsSettled(string text) =>
         text.Contains("method=\"GET\",status=\"404\"", StringComparison.Ordinal) && Value(text, "gache_http_connections") == "1";
 

@@ -19,7 +19,10 @@ internal sealed class MetricsPage(IApplicationBuilder app)
     /// <summary>Registers the exporter for one meter. Other meters of the process are left out, also those of the same name: each host shows its own figures.</summary>
     public static void AddTo(IServiceCollection services, string version, Meter meter) => services.AddOpenTelemetry()
         .ConfigureResource(resource => resource.Clear().AddService("gache", serviceVersion: version, autoGenerateServiceInstanceId: false))
-        .WithMetrics(metrics => metrics.AddMeter(meter.Name).AddView(instrument => instrument.Meter == meter ? Series : MetricStreamConfiguration.Drop).AddPrometheusExporter());
+        .WithMetrics(metrics => metrics.AddMeter(meter.Name)
+            .AddView(instrument => instrument.Meter == meter ? Series : MetricStreamConfiguration.Drop)
+            // With the exporter's cache, a page would show old counters beside new histograms.
+            .AddPrometheusExporter(static exporter => exporter.ScrapeResponseCacheDurationMilliseconds = 0));
 
     /// <summary>Sends the metrics.</summary>
     public Task AnswerAsync(HttpContext context) => Page.RefuseUnlessRead(context) ?? SendAsync(context);

@@ -149,15 +149,8 @@ public sealed class LongReadTests
         return subscriber;
     }
 
-    /// <summary>A node caches its metrics for a moment. A page that differs from the present one is made after this call.</summary>
-    private static async Task<double> CountLongReadsAsync(IEnumerable<Node> nodes) => (await Task.WhenAll(nodes.Select(static async node =>
-    {
-        string cached = await ReadPageAsync();
-        await Wait.UntilAsync($"{node.Name} has new metrics", async () => await ReadPageAsync() != cached);
-        return await node.CountAsync("gache_server_long_reads_total");
-
-        async Task<string> ReadPageAsync() => (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/metrics")).Text;
-    }))).Sum();
+    private static async Task<double> CountLongReadsAsync(IEnumerable<Node> nodes) =>
+        (await Task.WhenAll(nodes.Select(static node => node.CountAsync("gache_server_long_reads_total")))).Sum();
 
     /// <summary>Sets the key k to 1, and waits until a follower of its shard has caught up far enough to run a long read.</summary>
     private static async Task AwaitReaderAsync(IEnumerable<Node> nodes, RespClient client)
