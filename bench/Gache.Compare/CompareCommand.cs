@@ -80,6 +80,7 @@ internal static class CompareCommand
                 "builds" => new(name, what) { other, rounds, seconds },
                 "backlog" => new(name, what) { backlog, memory, rounds, works },
                 "neighbours" => new(name, what) { rounds, seconds, works, beside },
+                "loans" => new(name, what) { rounds, seconds },
                 "applications" => new(name, what) { rounds, seconds, beside },
                 _ => new(name, what) { rounds, seconds, only, dry },
             };
@@ -127,6 +128,8 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("followers", "Compares clients at a follower and at the leader.", 5, FollowersMode.RunAsync, 1));
         compare.Subcommands.Add(Word(
             "neighbours", "Measures a lock beside deep pipelines, and their rates. Only prints.", 3, NeighboursMode.RunAsync, 1));
+        compare.Subcommands.Add(Word(
+            "loans", "Measures a failover while a follower runs a long read. Only prints.", 10, FailoverMode.RunBesideLongReadAsync, 3));
         compare.Subcommands.Add(Word(
             "applications", "Measures what applications cost, and how they share a node. Only prints.", 9, ApplicationsMode.RunAsync, 2));
         compare.Subcommands.Add(Word("deployed", "Compares three nodes with Valkey and two replicas.", 5, DeployedMode.RunAsync, 1));

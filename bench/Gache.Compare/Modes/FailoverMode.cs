@@ -4,8 +4,10 @@ using Gache.Bench;
 using Gache.Bench.Keys;
 using Gache.Bench.Measure;
 using Gache.Bench.Wire;
+using Gache.Compare.Neighbours;
 using Gache.Compare.Report;
 using Gache.Compare.Subjects;
+using Gache.Compare.Wires;
 
 namespace Gache.Compare.Modes;
 
@@ -14,6 +16,9 @@ internal static class FailoverMode
 {
     private const int Callers = 16;
     private const int KeyCount = 10_000;
+
+    /// <summary>A long read outlasts the election.</summary>
+    private const string LongReadSeconds = "2";
 
     /// <summary>The time under load before the leader is killed or paused.</summary>
     private static readonly TimeSpan Before = TimeSpan.FromSeconds(0.5);
@@ -63,6 +68,41 @@ internal static class FailoverMode
             .Append(CultureInfo.InvariantCulture, $" with a timeout of {ClientTimeout.TotalMilliseconds:0} ms.\n\n")
             .Append(table);
         PerformancePage.Write(bench, options, "failover", text.ToString());
+    }
+
+    /// <summary>Prints the gaps with and without a long read. A killed leader leaves two voters, and one of them is lent.</summary>
+    public static async Task RunBesideLongReadAsync(Workbench bench, CompareOptions options, CancellationToken stop)
+    {
+        Console.WriteLine($"{bench.Circumstances(options)}\n");
+        GacheNodes nodes = await GacheNodes.StartAsync(bench, Contestants.Three, 3, stop).ConfigureAwait(false);
+        var table = new MarkdownTable("fault", "longest gap between writes, ms", "beside a long read");
+        foreach ((string name, string what, string signal) in Faults)
+        {
+            List<double> alone = [], beside = [];
+            for (int round = 0; round < options.Rounds; round++)
+            {
+                Console.Error.WriteLine($"bench/compare: {name}, round {round + 1} of {options.Rounds}");
+                alone.Add(await RoundAsync(nodes, options, signal, stop).ConfigureAwait(false));
+                beside.Add(await RoundBesideLongReadAsync(nodes, options, signal, stop).ConfigureAwait(false));
+            }
+
+            table.Add(what, Spread.Of(alone).Show("0"), Spread.Of(beside).Show("0"));
+        }
+
+        Console.WriteLine(table);
+    }
+
+    /// <summary>Sends the script to a follower, so that its client survives the fault. An error in its reply ends the run.</summary>
+    private static async Task<double> RoundBesideLongReadAsync(
+        GacheNodes nodes, CompareOptions options, string signal, CancellationToken stop)
+    {
+        await nodes.VotersAsync(stop).ConfigureAwait(false);
+        int follower = (await nodes.LeaderAsync(stop).ConfigureAwait(false) + 1) % nodes.Addresses.Count;
+        using RespConnection reader = await RespConnection.OpenAsync(nodes.Addresses[follower], stop).ConfigureAwait(false);
+        Task<string> reading = reader.AskAsync(["EVAL", Neighbour.ReportScript, "1", "report", LongReadSeconds], stop);
+        double gap = await RoundAsync(nodes, options, signal, stop).ConfigureAwait(false);
+        await reading.ConfigureAwait(false);
+        return gap;
     }
 
     /// <summary>Returns the longest gap in milliseconds.</summary>

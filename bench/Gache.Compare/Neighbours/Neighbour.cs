@@ -13,7 +13,8 @@ internal sealed record Neighbour(string Name, int Connections, int Depth, Func<i
     public const string MillisecondScript = "local deadline = os.clock() + 0.001 redis.call('GET', KEYS[1]) "
         + "repeat local sum = 0 for n = 1, 2000 do sum = sum + n end until os.clock() >= deadline return redis.call('INCR', KEYS[1])";
 
-    private const string ReportScript = "local stop = os.clock() + ARGV[1] repeat redis.call('GET', KEYS[1]) until os.clock() >= stop";
+    /// <summary>A script that reads its key for as many seconds as its argument says.</summary>
+    public const string ReportScript = "local stop = os.clock() + ARGV[1] repeat redis.call('GET', KEYS[1]) until os.clock() >= stop";
 
     private static readonly Neighbour DeepWrites = new("deep-writes", 50, 1_000, static (c, i) => ["SET", $"w:{c}:{i}", LoadProgram.Value]);
 
