@@ -60,6 +60,9 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
 
     private TimeSpan LeftForCalls => Left(settings.RedisTimeout * 29 / 32);
 
+    /// <summary>A try that ends sooner leaves most of both the deadline and the wait for a leader.</summary>
+    private double QuickMilliseconds => Math.Min(settings.RedisTimeout.TotalMilliseconds / 8, settings.LeaderTimeout.TotalMilliseconds / 6);
+
     /// <summary>True if the client has its error, or its calls were ended. No command may get more time then.</summary>
     private bool HasPassed => HasAnswered || calls is { IsCancellationRequested: true };
 
@@ -162,7 +165,7 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
             if (HasPassed) return end;
 
             // A quick refusal belongs to the wait for a leader, which must end.
-            bool tookTime = nowMilliseconds() - began >= settings.RedisTimeout.TotalMilliseconds / 8;
+            bool tookTime = nowMilliseconds() - began >= QuickMilliseconds;
             if (end.Kind == ShardResultKind.Replied) Start();
             else if (tookTime) startedAt = nowMilliseconds();
             if (end.Kind != ShardResultKind.Replied && !MayRenew) Expire(); // the time that is left is only for the answer
