@@ -36,7 +36,7 @@ public sealed class LongRequestFailoverTests
 
         private static async Task DieLateAsync(Action<CallResult> done)
         {
-            await Task.Delay(LeaderTimeout);
+            await Task.Delay(LeaderTimeout); // the run itself: it must use up the wait for a leader
             done(new CallResult(CallOutcome.Unknown, default, "the peer closed the connection"));
         }
     }

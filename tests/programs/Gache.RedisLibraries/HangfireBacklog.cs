@@ -14,12 +14,7 @@ internal static class HangfireBacklog
 {
     private const int Threads = 24;
 
-    private static readonly Uri Url = new(Environment.GetEnvironmentVariable("URL")!);
-
-    /// <summary>The connection string. The timeouts are long, because a busy machine may pause a node.</summary>
-    private static readonly string Address =
-        $"{Url.Authority},password={Url.UserInfo.TrimStart(':')},connectTimeout=30000,syncTimeout=30000,asyncTimeout=30000";
-
+    private static readonly string Address = ConnectionString.Of(Environment.GetEnvironmentVariable("URL")!);
     private static readonly int Jobs = int.Parse(Environment.GetEnvironmentVariable("JOBS")!, CultureInfo.InvariantCulture);
     private static readonly string Payload = new('x', 1000);
     private static readonly TextWriter Journal = TextWriter.Synchronized(new StreamWriter("journal", append: true) { AutoFlush = true });

@@ -16,7 +16,7 @@ internal sealed class LibraryScenario(string name, string[] addresses)
     public string Name => name;
 
     /// <summary>The connection string of each application server.</summary>
-    public string[] Connections { get; } = [.. addresses.Select(ConnectionStringOf)];
+    public string[] Connections { get; } = [.. addresses.Select(static at => ConnectionString.Of($"redis://{at}"))];
 
     public int Rounds { get; private set; }
 
@@ -76,13 +76,5 @@ internal sealed class LibraryScenario(string name, string[] addresses)
                 await Task.Delay(Pause);
             }
         }
-    }
-
-    /// <summary>The timeouts are long, because a busy machine may pause a node.</summary>
-    private static string ConnectionStringOf(string address)
-    {
-        var url = new Uri($"redis://{address}");
-        string login = url.UserInfo.Split(':') is [string user, string password] ? $",user={user},password={password}" : "";
-        return $"{url.Authority}{login},connectTimeout=30000,syncTimeout=30000,asyncTimeout=30000";
     }
 }
