@@ -106,6 +106,9 @@ public sealed class CommandCall
     /// <summary>True if the call was a long read at a follower, so that its run time has held no other client.</summary>
     public bool HasRunAtFollower { get; set; }
 
+    /// <summary>True if a script of the call has used a command that a follower cannot run, even in a try that was undone.</summary>
+    public bool NeedsLeader { get; set; }
+
     /// <summary>The address of the client of a long request, for the log; null if it is not known.</summary>
     public string? Client { get; set; }
 
@@ -136,7 +139,7 @@ public sealed class CommandCall
     {
         context.MaxValueBytes = Math.Min(Options.MaxValueBytes, StoreLimits.MaxValueBytes);
         context.Reply.IsVersion3 = Options.IsVersion3;
-        (context.Rights, context.Kinds) = (Options.Rights ?? KeyRights.None, null);
+        (context.Rights, context.Kinds, context.NeedsLeader) = (Options.Rights ?? KeyRights.None, null, false);
         bool hasWatchedChanged = HasWatchedChanged(context.Stored);
         if (IsTransaction && hasWatchedChanged)
         {
@@ -158,6 +161,7 @@ public sealed class CommandCall
         }
 
         CommandContext.EndCall();
+        NeedsLeader |= context.NeedsLeader;
         return hasWatchedChanged || (!IsTransaction && HasWatchedChanged(context.Stored));
     }
 

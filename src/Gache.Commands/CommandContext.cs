@@ -86,6 +86,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Tells whether a client has killed the present call; null if the call cannot be killed.</summary>
     public ScriptKill? Kill { get; set; }
 
+    /// <summary>True if a script of the present call has used a command that a follower cannot run.</summary>
+    internal bool NeedsLeader { get; set; }
+
     /// <summary>The time of the running script in microseconds since 1970; null until it asks for that.</summary>
     internal ulong? ScriptTime { get; set; }
 

@@ -76,13 +76,13 @@ public static class MemoryBudgets
     /// <summary>Commands that are still arriving. At the limit the connection waits, and is not read.</summary>
     public static readonly BudgetSize ArrivingCommands = new(GiB, divisor: 2);
 
-    /// <summary>Commands behind replies that their client has not read. At the limit the connection is not read.</summary>
+    /// <summary>Commands behind unread replies, or behind a blocked command. At the limit the connection is not read.</summary>
     public static readonly BudgetSize UnreadCommands = new(GiB, divisor: 2);
 
     /// <summary>Running pipelines, and commands with many arguments. At the limit a command waits, and then gets TRYAGAIN.</summary>
     public static readonly BudgetSize RunningCommands = new(GiB, divisor: 2);
 
-    /// <summary>Commands that wait for EXEC, and watched keys. At the limit: TRYAGAIN.</summary>
+    /// <summary>Commands that wait for EXEC, and watched keys. At the limit idle holders are disconnected, or else: TRYAGAIN.</summary>
     public static readonly BudgetSize QueuedCommands = new(GiB, divisor: 2);
 
     /// <summary>Replies. At the limit a command waits, and then gets TRYAGAIN.</summary>

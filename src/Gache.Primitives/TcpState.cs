@@ -6,9 +6,11 @@ namespace Gache.Primitives;
 /// <summary>The kernel's view of a TCP connection.</summary>
 /// <param name="Retransmits">How often the oldest data was sent again without an acknowledgement.</param>
 /// <param name="Probes">The unanswered probes in a row: those of keepalive, or those that ask a full receiver for space.</param>
-/// <param name="SinceSent">The time since data last left. A full receiver gets data only after its program has read some.</param>
+/// <param name="SinceSent">
+/// The time since data last left; null if the kernel does not tell. A full receiver gets data only after its program has read some.
+/// </param>
 /// <param name="SinceAcknowledged">The time since the other machine last acknowledged something, even a probe.</param>
-public readonly record struct TcpState(int Retransmits, int Probes, TimeSpan SinceSent, TimeSpan SinceAcknowledged)
+public readonly record struct TcpState(int Retransmits, int Probes, TimeSpan? SinceSent, TimeSpan SinceAcknowledged)
 {
     // From Linux's struct tcp_info. .NET has no names for these.
     private const int TcpLevel = 6;
@@ -17,6 +19,7 @@ public readonly record struct TcpState(int Retransmits, int Probes, TimeSpan Sin
     private const int Established = 1;
     private const int RetransmitsAt = 2;
     private const int ProbesAt = 3;
+    private const int SegmentSizeAt = 16;
     private const int UnacknowledgedAt = 24;
     private const int LastDataSentAt = 44;
     private const int LastAckReceivedAt = 56;
@@ -61,7 +64,16 @@ public readonly record struct TcpState(int Retransmits, int Probes, TimeSpan Sin
             return null; // the connection is closed, and its reader learns that
         }
 
-        return new TcpState(info[RetransmitsAt], info[ProbesAt], TimeAt(info[LastDataSentAt..]), TimeAt(info[LastAckReceivedAt..]))
+        return Read(info);
+    }
+
+    /// <summary>Reads Linux's <c>struct tcp_info</c>, of at least 148 bytes.</summary>
+    public static TcpState Read(ReadOnlySpan<byte> info)
+    {
+        // gVisor leaves most fields at 0, and a time of 0 would mean "just now". The size of a segment is never 0 on Linux itself.
+        bool hasTimes = MemoryMarshal.Read<uint>(info[SegmentSizeAt..]) > 0;
+        TimeSpan? sinceSent = hasTimes ? TimeAt(info[LastDataSentAt..]) : null;
+        return new TcpState(info[RetransmitsAt], info[ProbesAt], sinceSent, TimeAt(info[LastAckReceivedAt..]))
         {
             IsClosing = info[StateAt] != Established,
             HasDataInFlight = MemoryMarshal.Read<uint>(info[UnacknowledgedAt..]) > 0,

@@ -65,6 +65,7 @@ internal sealed class RedisHost : IDisposable
             new Outage(node, settings, node.Router.Time))
     {
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
+        node.Commands.OnForwardedStop = CountForwardedStop;
         node.Commands.DescribeNode = (args, application) => InfoText.WriteForScript(this, args, application);
         AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position => Monitor.Read(position.Span, Router.Time));
         EvictionCount.ReplyAt(this);
@@ -268,6 +269,9 @@ internal sealed class RedisHost : IDisposable
     /// <summary>Takes one of <see cref="Dumps"/> by the given function. It may first disconnect a stalled client.</summary>
     public Func<Func<bool>, ValueTask<bool>> TakeDumpPlace { get; init; } = static tryTake => new(tryTake());
 
+    /// <summary>Takes a part of a budget by the given function. It may first disconnect stalled clients.</summary>
+    public Func<ByteBudget, Func<bool>, ValueTask<bool>> TakeMemory { get; init; } = static (_, tryTake) => new(tryTake());
+
     /// <summary>The number of connections whose command waits for items.</summary>
     public int BlockedClients => Sessions.Count(static one => one.Value.Blocked is not null);
 
@@ -350,6 +354,15 @@ internal sealed class RedisHost : IDisposable
     {
         timer.Dispose();
         SearchCursors.Dispose();
+    }
+
+    /// <summary>Counts a long call of another node for the alarm. That node may see only a part of its client's calls.</summary>
+    private void CountForwardedStop(CommandCall call)
+    {
+        if (call is not { RunMicroseconds: >= SlowClientAlarm.LeastMicroseconds, Client: { } client, Commands: [var first, ..] }) return;
+        IPAddress? host = IPEndPoint.TryParse(client, out IPEndPoint? address) ? address.Address : null;
+        string user = FindApplication(Store.Databases.ApplicationOf(first.Database))?.Name ?? "";
+        node.SlowClients.Count(clientId: null, host, user, name: "", call.IsTransaction ? "EXEC" : first.Row.Name, call.RunMicroseconds);
     }
 
     private void CountOutcome(CommandRow? command, in RespArgs args, in CommandOutcome outcome)

@@ -153,6 +153,9 @@ internal sealed class RedisSession : IDisposable
     /// <summary>The keys that WATCH named.</summary>
     public WatchedKeys Watch { get; }
 
+    /// <summary>True if the transaction or its watched keys hold a part of their budget. Any thread may read it.</summary>
+    public bool HoldsTransactionMemory => Queue?.ReservedBytes > 0 || Watch.ReservedBytes > 0;
+
     /// <summary>The subscriptions; null if the client has never had any.</summary>
     public Subscriber? Subscriber { get; set; }
 
@@ -272,6 +275,10 @@ internal sealed class RedisSession : IDisposable
         RedisCommand? row = host.Rows.Find(Arrived[index].Span(0));
         return row?.IfRedirected is { } local && IsRedirected ? local : row;
     }
+
+    /// <summary>Returns true if the next command may wait for items or replicas.</summary>
+    public bool MayNextBlock() => Queue is null && RowAt(Next) is { } row && row.Takes(Arrived[Next].Count)
+        && (row.Blocks is not null || row.Blocking?.TimeoutOf(Arrived[Next]) is not null);
 
     /// <summary>Returns true if this client sees the node as a part of a Redis Cluster.</summary>
     public bool SeesCluster(Grant grant) => host.Settings.ShowsRedisCluster && !IsStandalone

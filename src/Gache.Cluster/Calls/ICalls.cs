@@ -78,6 +78,9 @@ public readonly record struct Caller(NodeId Node, ClusterId Cluster, ulong Proce
 
     /// <summary>True for version 0.8.0. It cannot read the cause of a refusal, and finds it by the text.</summary>
     public bool ReadsCausesAsText { get; init; }
+
+    /// <summary>False for version 0.8.0. It cannot read that only the leader can run a script.</summary>
+    public bool KnowsLeaderOnly { get; init; }
 }
 
 /// <summary>Handles the calls that arrive at this node's cluster port.</summary>

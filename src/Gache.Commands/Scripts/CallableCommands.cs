@@ -48,6 +48,7 @@ public static class CallableCommands
 
     private static void Describe(CommandContext context, in RespArgs args)
     {
+        context.NeedsLeader = true;
         if (context.Stored.IsOfFollower) context.Stored.Refuse(CommandEnd.NeedsLeader); // scripts expect the role "master"
         context.Stored.Spend(WorkOfInfo + ((long)args.Count * WorkOfSection));
         if (!context.Stored.IsRefused) context.Reply.Bulk(context.DescribeNode?.Invoke(args, context.Application) ?? "");

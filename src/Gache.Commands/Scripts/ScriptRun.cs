@@ -103,7 +103,8 @@ internal sealed class ScriptRun
     {
         isError = true;
         if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, NoteError(error).Text);
-        if (context.Stored.IsOfFollower && !row!.OnlyReadsKeys(args))
+        context.NeedsLeader = context.NeedsLeader || !row!.OnlyReadsKeys(args);
+        if (context.Stored.IsOfFollower && context.NeedsLeader)
         {
             context.Stored.Refuse(CommandEnd.NeedsLeader);
             throw new RefusedException(lua.Line);

@@ -35,6 +35,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <inheritdoc cref="CommandContext.OnCaughtError"/>
     public Action<RespError>? OnCaughtError { get; set; }
 
+    /// <summary>Gets each long call that this node has run as the leader for another node.</summary>
+    public Action<CommandCall>? OnForwardedStop { get; set; }
+
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; set; }
 

@@ -128,23 +128,25 @@ internal sealed class LeaderAttempt(
         ShardResult end = NeedsLeader;
         if (reads is not null && reads.MayTake(call))
         {
-            end = await InLongTurnAsync(isWrite: false, async () =>
-                await reads.TryAsync(own, peer, head.Slot, (reader, until) => AskReaderAsync(operation, reader, until), gone)
+            bool namesWrite = LongReadRouter.NamesWrite(call);
+            end = await InLongTurnAsync(gate => namesWrite ? gate.LongScripts : gate.LongReads, async () =>
+                await reads.TryAsync(own, peer, head.Slot, namesWrite, (reader, until) => AskReaderAsync(operation, reader, until), gone)
                     .ConfigureAwait(false) ?? NeedsLeader).ConfigureAwait(false);
         }
 
         call.HasRunAtFollower = end.Kind != ShardResultKind.MustRunLong;
         if (call.HasRunAtFollower) return end;
-        end = await InLongTurnAsync(isWrite: true, () => AskLongAsync(operation, peer, CallKind.LongCommands, gone)).ConfigureAwait(false);
+        end = await InLongTurnAsync(static gate => gate.LongRequests, () => AskLongAsync(operation, peer, CallKind.LongCommands, gone))
+            .ConfigureAwait(false);
         if (end.Kind == ShardResultKind.Replied) reads?.Note(call, end.HasChanged);
         return end;
     }
 
-    private Task<ShardResult> InLongTurnAsync(bool isWrite, Func<Task<ShardResult>> askAsync)
+    private Task<ShardResult> InLongTurnAsync(Func<ShardGate, TurnLane> laneOf, Func<Task<ShardResult>> askAsync)
     {
         if (head.Deadline is not { } deadline) return askAsync();
         return deadline.RunLongAsync(() => head.Turns is { } turns
-            ? turns.RunLongAsync(turns.Gates.Of(head.Slot), isWrite, AskAfterWaitAsync)
+            ? turns.RunLongAsync(turns.Gates.Of(head.Slot), laneOf, AskAfterWaitAsync)
             : askAsync());
 
         async Task<ShardResult> AskAfterWaitAsync() =>

@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Cluster.Slots;
 using Gache.Commands;
+using Gache.Commands.Scripts;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
@@ -41,7 +42,12 @@ internal sealed class LongReadRouter
     }
 
     /// <summary>Returns true if a long call should go to a follower first.</summary>
-    public bool MayTake(CommandCall call) => call.MayOnlyRead && (call.IsReadOnly || !ScriptsOf(call).Any(IsWriter));
+    public bool MayTake(CommandCall call) =>
+        call is { MayOnlyRead: true, NeedsLeader: false } && (call.IsReadOnly || !ScriptsOf(call).Any(IsWriter));
+
+    /// <summary>Returns true if a script of the call names a write command in quotes. It may still reach that command.</summary>
+    public static bool NamesWrite(CommandCall call) =>
+        !call.IsReadOnly && call.Commands.Select(static one => one.Script).OfType<Script>().Distinct().Any(NamesWrite);
 
     /// <summary>Records a long run at a leader. A script that has written skips the follower for a while, so it runs once less.</summary>
     public void Note(CommandCall call, bool hasChanged)
@@ -55,16 +61,19 @@ internal sealed class LongReadRouter
     /// <param name="own">This node's shard.</param>
     /// <param name="leader">The leader; null for this node.</param>
     /// <param name="slot">The slot of the call.</param>
+    /// <param name="namesWrite">True to try the first member last. A script that writes must not wait behind the reads there.</param>
     /// <param name="askAsync">Runs the call at a member, or at this node if the member is null.</param>
     /// <param name="gone">Ends the call.</param>
     /// <returns>The result; null if the leader must run the call.</returns>
     public async Task<ShardResult?> TryAsync(
-        IShard own, ClusterPeer? leader, int slot, Func<ClusterPeer?, CancellationToken, Task<ShardResult>> askAsync,
+        IShard own, ClusterPeer? leader, int slot, bool namesWrite, Func<ClusterPeer?, CancellationToken, Task<ShardResult>> askAsync,
         CancellationToken gone)
     {
         NodeReply named = await AskForReadersAsync(leader).ConfigureAwait(false);
         if (named.IsUnreachable) return ShardResult.Refused(NotNamed); // a leader that is only busy must not get the call
-        foreach (string address in ReadersIn(named) ?? [])
+        string[] readers = ReadersIn(named) ?? [];
+        if (namesWrite && readers is [var first, .. var others]) readers = [.. others, first];
+        foreach (string address in readers)
         {
             bool isOwn = address == own.Status.Own?.ApiAddress;
             ClusterPeer? reader = isOwn ? null : router.NodeAt(address);
@@ -83,6 +92,15 @@ internal sealed class LongReadRouter
     /// <summary>Returns true if another member would not refuse the call for the same reason.</summary>
     private static bool IsOfReaderAlone(in ShardResult end) => end.Answer.Refusal?.Code
         is RefusalCode.NotLeader or RefusalCode.NotServing or RefusalCode.ShuttingDown or RefusalCode.MemberTooOld;
+
+    private static bool NamesWrite(Script script)
+    {
+        ReadOnlySpan<byte> text = script.Text;
+        foreach (Range part in text.SplitAny("'\""u8))
+            if (CommandTable.Find(text[part]) is { IsWrite: true }) return true;
+
+        return false;
+    }
 
     /// <summary>Returns a checksum for each script of a call. The functions of a library differ only by their names.</summary>
     private static IEnumerable<uint> ScriptsOf(CommandCall call) => call.Commands.Where(static one => one.Script is not null)

@@ -157,7 +157,8 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         };
         await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
         ShardResult[] ends = request.End();
+        if (request.IsLong && !isLongRead) parts.OnForwardedStop?.Invoke(forwarded.Calls[0]);
         if (share.Bytes > 0) await router.Yield();
-        answer(RequestWire.Encode(from.ReadsCausesAsText ? CauseTexts.Write(ends) : ends, timed: forwarded.Calls));
+        answer(RequestWire.Encode(from.ReadsCausesAsText ? CauseTexts.Write(ends) : ends, forwarded.Calls, from.KnowsLeaderOnly));
     }
 }

@@ -44,7 +44,7 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// number 65,535 is followed by the real one (4). The hash of a function's library follows the arguments, as a blob.
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal as in
 /// <see cref="RefusalWire"/>. A reply may end with <see cref="ReplyKinds"/>, and an answer with each call's run time in microseconds (4).
-/// A call that must yield has the number of a wake-up (8).
+/// A call that must yield has the number of a wake-up (8). In an answer, the kind of a long request may have a flag.
 /// The change of a credit (4) comes right after a reply's blob.
 /// </remarks>
 internal static class RequestWire
@@ -66,6 +66,7 @@ internal static class RequestWire
     private const byte TellsKindsFlag = 32; // of every reply. Without it, version 0.8.0 would sort errors by their texts
     private const byte KindsFlag = 64; // of a reply: its ReplyKinds follow
     private const byte CreditFlag = 4; // of a reply: the change of the credit follows. Only if the call had a credit
+    private const byte LeaderOnlyFlag = 128; // of the kind MustRunLong: the call needs the leader
     private const uint NewCreditBit = 1u << 31; // of a call's largest value: a credit follows
     private const uint SameCreditBit = 1u << 30; // instead: the call has the credit of the call before it
     private const int BytesOfEnd = 2 + sizeof(uint);
@@ -192,17 +193,19 @@ internal static class RequestWire
     /// <summary>Encodes the results of calls as an answer.</summary>
     /// <param name="ends">The results.</param>
     /// <param name="timed">The calls, if their run times go along.</param>
-    public static ReadOnlyMemory<byte> Encode(ShardResult[] ends, IReadOnlyList<CommandCall>? timed = null) =>
-        Encode(ends, int.MaxValue, int.MaxValue, timed ?? []);
+    /// <param name="tellsLeaderOnly">True if their <see cref="CommandCall.NeedsLeader"/> goes along, too.</param>
+    public static ReadOnlyMemory<byte> Encode(ShardResult[] ends, IReadOnlyList<CommandCall>? timed = null, bool tellsLeaderOnly = false) =>
+        Encode(ends, int.MaxValue, int.MaxValue, timed ?? [], tellsLeaderOnly);
 
     /// <summary>Encodes the results of calls for the log. Replies that do not fit are left out, and so are long ones of reads.</summary>
     /// <remarks>A call that runs again must not pass a later one (P14). So the reads behind a missing one are left out, too.</remarks>
     /// <param name="ends">The results.</param>
     /// <param name="capacity">The most bytes; at least <see cref="LeastBytesOfEnds"/>.</param>
     public static ReadOnlyMemory<byte> EncodeReceipt(ShardResult[] ends, int capacity) =>
-        Encode(ends, capacity, MaxReceiptBytesOfReads, timed: []);
+        Encode(ends, capacity, MaxReceiptBytesOfReads, timed: [], tellsLeaderOnly: false);
 
-    private static ReadOnlyMemory<byte> Encode(ShardResult[] ends, int capacity, int capacityOfReads, IReadOnlyList<CommandCall> timed)
+    private static ReadOnlyMemory<byte> Encode(
+        ShardResult[] ends, int capacity, int capacityOfReads, IReadOnlyList<CommandCall> timed, bool tellsLeaderOnly)
     {
         int size = 0, lastChange = -1;
         for (int i = 0; i < ends.Length; i++) (size, lastChange) = (size + SizeOf(ends[i]), ends[i].HasChanged ? i : lastChange);
@@ -218,7 +221,8 @@ internal static class RequestWire
             ref readonly ShardResult substitute = ref whole.HasChanged ? ref ReplyLost : ref ShardResult.NoEffect;
             ref readonly ShardResult end = ref fits || whole.Kind != ShardResultKind.Replied ? ref whole : ref substitute;
             if (end.Kind == ShardResultKind.MustYield && !fits) end = ref ShardResult.NoEffect;
-            writer.WriteByte((byte)end.Kind);
+            bool isLeaderOnly = tellsLeaderOnly && end.Kind == ShardResultKind.MustRunLong && timed[i].NeedsLeader;
+            writer.WriteByte((byte)((byte)end.Kind | (isLeaderOnly ? LeaderOnlyFlag : 0)));
             if (end.Kind == ShardResultKind.MustYield) writer.WriteUInt64((ulong)end.Answer.Number);
             if (end.Answer.Refusal is { } refusal)
             {
@@ -255,7 +259,10 @@ internal static class RequestWire
         var ends = new ShardResult[calls.Count];
         for (int i = 0; i < ends.Length; i++)
         {
-            var kind = (ShardResultKind)reader.ReadByte();
+            byte first = reader.ReadByte();
+            bool isLeaderOnly = first == ((byte)ShardResultKind.MustRunLong | LeaderOnlyFlag);
+            calls[i].NeedsLeader |= isLeaderOnly;
+            ShardResultKind kind = isLeaderOnly ? ShardResultKind.MustRunLong : (ShardResultKind)first;
             if (kind == ShardResultKind.Refused)
             {
                 Refusal refusal = RefusalWire.Read(ref reader);

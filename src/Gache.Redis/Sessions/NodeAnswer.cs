@@ -47,7 +47,7 @@ internal static class NodeAnswer
             error ??= await ReserveChannelsAsync(session, args.Count).ConfigureAwait(false);
 
         bool isUnknown = false, isQueued = session.Queue is not null && !command.IsNeverQueued;
-        if (error is null && isQueued) error = session.Queue!.Add(invocation, reply);
+        if (error is null && isQueued) error = await session.Queue!.AddAsync(invocation, session).ConfigureAwait(false);
         else if (error is null && command.Blocks is { } block) await block(session, args, reply).ConfigureAwait(false);
         else if (error is null && command.AnswersAtOnce(args)) AnswerNow(session, command, args);
         else if (error is null) isUnknown = await AnswerLaterAsync(session, command, args, permit).ConfigureAwait(false);

@@ -101,7 +101,10 @@ internal static class TransactionCommands
             // A key that is watched already goes along. So the shard refuses keys that no transaction could compare together.
             var call = new CommandCall([watch], [.. session.Watch.All.Take(1)]) { Options = session.ReadOptions };
             CommandOperation operation = await session.CallAsync(permit, call).ConfigureAwait(false);
-            error = operation.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(operation.Result.Value.Span));
+            error = operation.Error;
+            if (error is null) await session.Host.TakeMemory(session.Host.Queued, TryAdd).ConfigureAwait(false);
+
+            bool TryAdd() => (error = session.Watch.Add(watch, WatchCommand.VersionsOf(operation.Result.Value.Span))) is null;
         }
 
         reply.OkOr(error);
@@ -238,6 +241,9 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
     /// <summary>The bytes of the commands.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The bytes that count for the budget.</summary>
+    public long ReservedBytes => share.Bytes;
+
     /// <summary>The commands.</summary>
     public IReadOnlyList<Invocation> Calls => calls;
 
@@ -255,7 +261,7 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
         ((RedisCommand)call.Row).IsScriptInTransaction ? AsScript(call, renamed) : call;
 
     /// <summary>Adds a copy of a command, and confirms that. Returns the error if it cannot; else null.</summary>
-    public RespError? Add(in Invocation invocation, RespWriter reply)
+    public async ValueTask<RespError?> AddAsync(Invocation invocation, RedisSession session)
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
         if (command.Group == CommandGroup.Search)
@@ -269,11 +275,11 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
 
         Bytes += args.Length;
         if (Count(args.Length + CommandBytes + ((long)args.Count * ArgumentBytes)) is { } tooLarge) return tooLarge;
-        if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes)) return NoMemory;
+        if (!TryReserve() && !await session.Host.TakeMemory(budget, TryReserve).ConfigureAwait(false)) return NoMemory;
         calls.Add(invocation with { Args = args.Keep() });
         if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), Database, out int chosen) is null) Database = chosen;
         Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
-        reply.Status("QUEUED"u8);
+        session.Reply.Status("QUEUED"u8);
         return null;
     }
 
@@ -319,6 +325,8 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
     }
 
     /// <summary>Counts more memory. Returns the error if the transaction is too large even for an idle node; else null.</summary>
+    private bool TryReserve() => heldBytes <= SmallBytes || share.TryGrow(heldBytes - share.Bytes);
+
     private RespError? Count(long bytes)
     {
         heldBytes += bytes;

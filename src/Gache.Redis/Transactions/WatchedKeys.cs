@@ -21,6 +21,9 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     /// <summary>The number of keys.</summary>
     public int Count => versions.Count;
 
+    /// <summary>The bytes that count for the budget.</summary>
+    public long ReservedBytes => share.Bytes;
+
     /// <summary>The keys with their versions.</summary>
     public IEnumerable<WatchedKey> All => versions.Select(static one => new WatchedKey(one.Key, one.Value));
 

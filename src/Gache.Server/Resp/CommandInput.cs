@@ -29,11 +29,15 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
     private static readonly TimeSpan LongestDeadlock = TimeSpan.FromSeconds(3);
 
     private readonly BudgetShare share = new(budget);
+    private readonly BudgetShare held = new(budget); // for commands that have left the pipe, and wait behind a blocking one
     private ReadResult last;
     private volatile bool hasQuit;
 
     /// <summary>The bytes that count for the budget. Any thread may read it.</summary>
-    public long ReservedBytes => share.Bytes;
+    public long ReservedBytes => share.Bytes + held.Bytes;
+
+    /// <summary>The share of the HTTP request that has filled the pipe; null for a socket. It shrinks with the pipe.</summary>
+    public BudgetShare? Request { get; init; }
 
     /// <summary>True if <c>QUIT</c> is the last command that has arrived. Any thread may read it during a wait.</summary>
     public bool HasQuit => hasQuit;
@@ -51,6 +55,7 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
     {
         bool isMoreThere = last.Buffer.Length > handled.Length;
         if (share.Bytes > 0) share.Become(Math.Clamp(last.Buffer.Length - handled.Length - bufferBytes, 0, share.Bytes));
+        Request?.Become(Math.Max(0, Request.Bytes - handled.Length));
         last = default;
         input.AdvanceTo(handled.End);
         // The next read returns at once: the pipe would wait for bytes that it has not shown yet.
@@ -65,10 +70,19 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
         return Begin(ReadNow());
     }
 
+    /// <summary>Lets the budget count this many bytes of commands outside the pipe. Returns false if it is used up.</summary>
+    public bool TryHold(long bytes)
+    {
+        long missing = Math.Max(0, bytes - bufferBytes) - held.Bytes;
+        if (missing < 0) held.Become(held.Bytes + missing);
+        return missing <= 0 || held.TryGrow(missing);
+    }
+
     /// <summary>Receives more commands until a task ends, or the client has sent everything.</summary>
     /// <param name="end">Completes when the client has read enough of its replies, or is no longer blocked.</param>
+    /// <param name="reserved">Called when the received commands have their memory.</param>
     /// <returns>False if the task goes on, and there is no memory for more commands.</returns>
-    public async Task<bool> ReceiveUntilAsync(Task end)
+    public async Task<bool> ReceiveUntilAsync(Task end, Action? reserved = null)
     {
         await end.WaitAsync(ShortPause).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         for (TimeSpan stalled = TimeSpan.Zero; !end.IsCompleted;)
@@ -90,6 +104,7 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
             }
 
             stalled = TimeSpan.Zero;
+            reserved?.Invoke();
             input.AdvanceTo(last.Buffer.Start, last.Buffer.End);
             Task<ReadResult> more = ReadAsync();
             if (await Task.WhenAny(more, end).ConfigureAwait(false) != more) input.CancelPendingRead();
@@ -100,7 +115,11 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
     }
 
     /// <inheritdoc/>
-    public void Dispose() => share.Dispose();
+    public void Dispose()
+    {
+        share.Dispose();
+        held.Dispose();
+    }
 
     private void LookForQuit(in ReadOnlySequence<byte> bytes)
     {

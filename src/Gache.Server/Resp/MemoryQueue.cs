@@ -8,7 +8,7 @@ namespace Gache.Server.Resp;
 /// <summary>Lets connections wait for the memory of their commands (P10). They are not read meanwhile. Any thread may use it.</summary>
 /// <remarks>
 /// A command shows its size only argument by argument. So all holders of the budget may need more, and would wait for each other.
-/// Blocked clients may also hold it for any time. So one connection at a time may overdraw the budget, until its command has ended.
+/// So one connection at a time may overdraw the budget, until its command has ended or blocks.
 /// </remarks>
 /// <param name="budget">The budget.</param>
 /// <param name="replies">The budget of replies. Commands that wait for their replies must not hold all memory of the node.</param>
@@ -71,7 +71,7 @@ internal sealed class MemoryQueue(ByteBudget budget, ByteBudget replies, SlowCli
     /// <summary>Finds memory that other budgets have freed, and holders that stand still. Returns true if a wait is in vain.</summary>
     /// <param name="waitingSince">When the wait began.</param>
     /// <param name="lateBefore">The wait is in vain if commands have only failed since this time.</param>
-    /// <param name="stuckBefore">The same if none has ended since this time. Clients hold the memory then, as when blocked.</param>
+    /// <param name="stuckBefore">The same if none has ended since this time. Clients hold the memory then.</param>
     public bool Poll(long waitingSince, long lateBefore, long stuckBefore)
     {
         long now = Environment.TickCount64;

@@ -7,6 +7,7 @@ using Gache.Node.Access;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Blocked;
 using Gache.Primitives;
 using Gache.Primitives.Pipes;
 using Gache.Redis;
@@ -67,6 +68,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private ReadOnlyMemory<byte> bytes; // from BeginBytes to EndBytes
     private int at; // the first of these bytes that is not read yet
     private int refusedBytes; // of the command after the calls, if it finds no memory to run
+    private long blockedBytes; // the memory of the commands that a blocking command leaves behind, and its own
     private SlowClients.Sender? sender; // while a large command arrives
     private bool isSkipping;
     private RespError? errorAfterSkip;
@@ -84,7 +86,10 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         (this.connection, this.listener, server) = (connection, listener, listener.Host);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
         socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
-        received = new CommandInput(input, listener.Unread, server.FlushAt, server.Settings.MaxCommandBytes, listener.Clients, socket);
+        received = new CommandInput(input, listener.Unread, server.FlushAt, server.Settings.MaxCommandBytes, listener.Clients, socket)
+        {
+            Request = connection.Features.Get<BudgetShare>(),
+        };
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
         reader = new RespReader(server.Settings.MaxCommandBytes, server.Settings.MaxArguments);
         share = new BudgetShare(listener.Arriving.Budget);
@@ -154,6 +159,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private int NeededBytes => Math.Max(reader.Needed, kept.Length);
 
     private bool IsLargeArriving => !isSkipping && NeededBytes > SmallBytes;
+
+    private bool HoldsCommands => share.Bytes + running.Bytes + received.ReservedBytes > 0 || received.Request?.Bytes > 0;
 
     private bool GetsMessages => session.Subscriber is { Count: > 0 } || session.Tracking is not null;
 
@@ -236,6 +243,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                             if (session.IsEnding) break;
                         }
 
+                        bool holdsMuch = HoldsCommands || arrived.Length > server.FlushAt;
+                        if (holdsMuch && session.MayNextBlock()) arrived = DropEndedCommands(arrived);
                         if (session.ReplyMode == ReplyMode.On) await session.RunNextAsync().ConfigureAwait(false);
                         else await SilentReplies.RunNextAsync(session).ConfigureAwait(false);
                         if (session.IsStalled && stopping.IsCancellationRequested) session.IsEnding = true; // each would wait as long
@@ -299,21 +308,90 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <inheritdoc/>
     public async Task ReceiveUntilAsync(Task blocked)
     {
+        long bytesToRun = running.Bytes;
         try
         {
             if (blocked.IsCompleted) return;
             session.Details.LastCommand = session.RowAt(session.Next)!.Name;
-            Task<bool> receiving = received.ReceiveUntilAsync(blocked);
+            Task<bool> receiving = ReceiveWhileBlockedAsync(blocked);
             if (GetsMessages) await SendMessagesUntilAsync(receiving).ConfigureAwait(false);
             if (!await receiving.ConfigureAwait(false)) Abort();
         }
         finally
         {
             await blocked.ConfigureAwait(false);
+            if (running.Bytes < bytesToRun) running.Become(bytesToRun); // the later commands run next
         }
     }
 
-    private ValueTask<ReadResult> ReadAsync() => sender is null ? input.ReadAsync() : sender.WaitAsync(input.ReadAsync(), kept.Length);
+    /// <summary>Frees the bytes of the commands that have ended, because the next one may block for any time.</summary>
+    /// <returns>The handled bytes that the pipe still holds.</returns>
+    private ReadOnlySequence<byte> DropEndedCommands(ReadOnlySequence<byte> arrived)
+    {
+        calls.RemoveRange(0, session.Next);
+        (session.Monitored, session.Next) = (Math.Max(0, session.Monitored - session.Next), 0);
+        if (at > refusedBytes) // otherwise an earlier one of these calls has made the copies
+        {
+            for (int i = 0; i < calls.Count; i++) calls[i] = calls[i].Keep();
+            reader.Release();
+            kept.KeepOnly(bytes.Span[(at - refusedBytes)..]);
+            kept.Resize(kept.Length);
+            (bytes, at) = (kept.Bytes, refusedBytes);
+            arrived = received.Next(arrived).Slice(0, 0);
+        }
+
+        blockedBytes = kept.Length + reader.PlacesBytes + calls[0].Length; // a forwarded wait has a copy of its command
+        foreach (RespArgs call in calls) blockedBytes += call.Length + ((long)call.Count * RespReader.BytesOfPlace);
+        return arrived;
+    }
+
+    /// <summary>Returns the shares that other clients wait for, and goes on receiving. Returns false if the client must go.</summary>
+    /// <remarks>A blocked client stands still. So it may be cut off for the memory that its commands still hold.</remarks>
+    private async Task<bool> ReceiveWhileBlockedAsync(Task blocked)
+    {
+        if (received.TryHold(blockedBytes))
+        {
+            listener.Arriving.Release(share);
+            listener.Running.Release(running);
+        }
+
+        SlowClients.Standstill? standstill = null;
+        try
+        {
+            StandStill();
+            if (!await received.ReceiveUntilAsync(blocked, StandStill).ConfigureAwait(false)) return false;
+            await blocked.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return true;
+        }
+        finally
+        {
+            standstill?.Dispose();
+        }
+
+        void StandStill()
+        {
+            if (standstill is null && HoldsCommands) standstill = listener.Clients.Begin(Abort, socket, HoldsInWait, isSender: true);
+        }
+
+        // A try that is under way may take an item, which would be lost.
+        bool HoldsInWait(object resource) => session.Blocked is { Command: null or { State: BlockedState.Waiting } } && HoldsIdly(resource);
+    }
+
+    private ValueTask<ReadResult> ReadAsync()
+    {
+        ValueTask<ReadResult> read = sender is null ? input.ReadAsync() : sender.WaitAsync(input.ReadAsync(), kept.Length);
+        return read.IsCompleted || !session.HoldsTransactionMemory ? read : ReadInTransactionAsync(read);
+    }
+
+    /// <summary>Waits for a client whose open transaction holds memory. It may be cut off for that memory.</summary>
+    private async ValueTask<ReadResult> ReadInTransactionAsync(ValueTask<ReadResult> read)
+    {
+        SlowClients.Standstill standstill = listener.Clients.Begin(Abort, socket, HoldsIdly, isSender: true);
+        ReadResult result;
+        using (standstill) result = await read.ConfigureAwait(false);
+        session.IsEnding |= standstill.IsCutOff;
+        return result;
+    }
 
     private async ValueTask<T> SendMessagesUntilAsync<T>(Task<T> reading)
     {
@@ -357,7 +435,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private void EndBytes()
     {
         kept.KeepOnly(bytes.Span[at..]);
-        bytes = default;
+        (bytes, blockedBytes) = (default, 0);
+        received.TryHold(0);
         if (kept.Length == 0) memoryWaits.Reset();
 
         // A pipeline of large values must not keep its memory from one command to the next while others wait.
@@ -598,15 +677,23 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     }
 
     private bool HasReadSince(long milliseconds) =>
-        Environment.TickCount64 - (long?)TcpState.Of(socket)?.SinceSent.TotalMilliseconds >= milliseconds;
+        Environment.TickCount64 - (long?)TcpState.Of(socket)?.SinceSent?.TotalMilliseconds >= milliseconds;
 
     /// <summary>Returns true if the end of this client would free some of a resource. Any thread may call it.</summary>
-    private bool Holds(object resource) =>
-        (session.ReplyMemory.Bytes > 0 && SlowClients.Frees(resource, server.Answers))
-        || (share.Bytes > 0 && SlowClients.Frees(resource, listener.Arriving.Budget))
-        || (running.Bytes > 0 && SlowClients.Frees(resource, server.Running))
-        || (received.ReservedBytes > 0 && SlowClients.Frees(resource, listener.Unread))
-        || (session.Subscriber?.WaitingBytes > server.FlushAt && SlowClients.Frees(resource, server.Channels.MessageMemory))
+    private bool Holds(object resource) => Holds(resource, SlowClients.Frees);
+
+    /// <summary>Like <see cref="Holds(object)"/>, for a client that may wait. It need not go for a budget that hardly matters.</summary>
+    private bool HoldsIdly(object resource) => Holds(
+        resource, static (wanted, held) => wanted == held || (held.Taken > held.LimitBytes / 4 && SlowClients.Frees(wanted, held)));
+
+    private bool Holds(object resource, Func<object, ByteBudget, bool> frees) =>
+        (session.ReplyMemory.Bytes > 0 && frees(resource, server.Answers))
+        || (share.Bytes > 0 && frees(resource, listener.Arriving.Budget))
+        || (running.Bytes > 0 && frees(resource, server.Running))
+        || (received.ReservedBytes > 0 && frees(resource, listener.Unread))
+        || (received.Request is { Bytes: > SmallBytes } request && frees(resource, request.Budget))
+        || (session.HoldsTransactionMemory && frees(resource, server.Queued))
+        || (session.Subscriber?.WaitingBytes > server.FlushAt && frees(resource, server.Channels.MessageMemory))
         || (session.Details.IsDumping && (resource == Scarce.Dumps || resource == Scarce.DiskSpace));
 
     private void BeginWaitForClient()

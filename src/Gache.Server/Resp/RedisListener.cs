@@ -17,6 +17,7 @@ internal sealed class RedisListener(RedisHost host, SlowClients clients) : IDisp
             {
                 MaxClients = () => node.Connections.Limit, DisconnectSlowClients = budget => node.Clients.MakeRoom(budget),
                 TakeDumpPlace = tryTake => node.Clients.TakePlaceAsync(Scarce.Dumps, tryTake),
+                TakeMemory = node.Clients.TakeAsync,
             },
             node.Clients)
     {

@@ -33,6 +33,9 @@ internal sealed class RespReader(int maxBytes, int maxWords)
     /// <summary>The longest word that Redis takes, in bytes. A longer one is a protocol error.</summary>
     public const long LongestWord = 512L * 1024 * 1024;
 
+    /// <summary>The memory for the place of one argument, in bytes.</summary>
+    public const int BytesOfPlace = 2 * sizeof(int);
+
     private const int LongestHead = 16; // '*' or '$', a number, and the line end
 
     private const string WrongLength = "invalid bulk length";
@@ -52,7 +55,7 @@ internal sealed class RespReader(int maxBytes, int maxWords)
     public int Needed { get; private set; }
 
     /// <summary>The memory for the places of the present command's arguments so far, in bytes.</summary>
-    public long PlacesBytes => found * 2L * sizeof(int);
+    public long PlacesBytes => (long)found * BytesOfPlace;
 
     /// <summary>The reply to bytes that are <see cref="RespFound.Malformed"/>.</summary>
     public string Error { get; private set; } = "";

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using Gache.Node.Access;
+using Gache.Primitives;
 using Gache.Server.Resp;
 using Gache.Store.WriteLimits;
 using Microsoft.AspNetCore.Connections;
@@ -73,9 +74,10 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
     /// <summary>Runs the session. The reader of <see cref="Replies"/> gets its end, or its fault.</summary>
     /// <param name="server">The host of the session.</param>
     /// <param name="login">The rights that the client has logged in with; null if it has not.</param>
-    /// <param name="memory">The memory of the commands. It is released at the end.</param>
-    public async Task ServeAsync(RedisListener server, Grant? login, IDisposable memory)
+    /// <param name="memory">The memory of the commands. The session releases it as it reads them.</param>
+    public async Task ServeAsync(RedisListener server, Grant? login, BudgetShare memory)
     {
+        Features.Set(memory);
         Task serving = server.ServeAsync(this, session =>
         {
             session.IsStandalone = true; // a client of HTTP cannot follow MOVED

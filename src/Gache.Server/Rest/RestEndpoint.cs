@@ -130,7 +130,7 @@ internal sealed class RestEndpoint(RedisListener listener)
         share.Become(0);
         declined ??= RefuseIfTooMany(grant.Application);
         var memory = new BudgetShare(bodies);
-        if (declined is null && !memory.TryGrow(commands.Bytes))
+        if (declined is null && !await listener.Clients.TakeAsync(bodies, () => memory.TryGrow(commands.Bytes)).ConfigureAwait(false))
             declined = new(ProblemTable.Overloaded, "this node is running too many large requests at once. Try again later");
         if (declined is not null)
         {

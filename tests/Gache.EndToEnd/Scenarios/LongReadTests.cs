@@ -124,6 +124,23 @@ public sealed class LongReadTests
     }
 
     [Fact]
+    public async Task Scripts_that_write_do_not_wait_for_a_long_read()
+    {
+        await using Shard shard = await Shard.StartAsync(3, Options);
+        using RespClient runner = await RespClient.OpenAsync(shard.First.Port);
+        (Task<string> running, _) = await LendAsync(shard, runner);
+        foreach (Node node in shard.Nodes)
+        {
+            // The first script does not name its write, so only its first try shows it.
+            using RespClient client = await RespClient.OpenAsync(node.Port);
+            Assert.Equal(":50000", await client.AskAsync("EVAL", $"redis.call(ARGV[1], 'a', 1) {Count} return sum", "1", "k", "SET"));
+            Assert.Equal("OK", await client.AskAsync("EVAL", $"{Count} return redis.call('SET', 'a', sum)", "1", "k"));
+        }
+
+        Assert.False(running.IsCompleted);
+    }
+
+    [Fact]
     public async Task Followers_read_a_large_hash_for_the_clients_of_all_shards()
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 3, Options);

@@ -23,11 +23,33 @@ public sealed class SlowClientAlarmTests
             "slow commands take about 62 % of the time, and other clients wait. Most of it is KEYS from 10.0.0.7 user=shop name=reports. "
             + "Send CLIENT KILL ID 7 to this node",
             Window(3_000)?.Text, StringComparison.Ordinal);
+        Window(100);
+        Window(100);
         Assert.Null(Window(100));
     }
 
+    /// <summary>The shard rests for as long as such a script has run, so some windows see no end of it.</summary>
+    [Theory]
+    [InlineData(1_400)]
+    [InlineData(3_000)]
+    [InlineData(5_000)]
+    [InlineData(30_000)]
+    public void A_script_that_always_runs_into_the_time_limit_raises_it_for_good(int milliseconds)
+    {
+        for (int now = 100; now < 200_000; now += 100)
+        {
+            time.Advance(TimeSpan.FromMilliseconds(100));
+            if (now % (2 * milliseconds) == milliseconds)
+                alarm.Count(clientId: null, IPAddress.Loopback, "reports", "", "EVAL", 1_000L * milliseconds);
+
+            string? text = alarm.Read()?.Text;
+            if (now > 30_000) Assert.EndsWith("EVAL from 127.0.0.1 user=reports. Stop that program", text, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
-    public void Single_large_commands_raise_none() => Assert.All([5_000, 5_000, 100, 5_000, 1_000, 1_000], ms => Assert.Null(Window(ms)));
+    public void Single_large_commands_raise_none() =>
+        Assert.All([5_000, 5_000, 100, 100, 100, 100, 5_000, 1_000, 100, 100], ms => Assert.Null(Window(ms)));
 
     [Fact]
     public void One_very_long_stop_raises_it() => Assert.Equal(AlarmCode.SlowLeader, Window(15_000)?.Code);

@@ -119,6 +119,22 @@ public sealed class RequestWireTests
         Assert.Equal(12_345, atFollower[^1].RunMicroseconds);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_node_that_can_read_it_is_told_that_a_call_needs_the_leader(bool isTold)
+    {
+        ReadOnlyMemory<byte> request = RequestWire.Encode(RandomRequest(new Random(2)));
+        IReadOnlyList<CommandCall> atLeader = Read(request)!.Calls, atFollower = Read(request)!.Calls;
+        ShardResult[] ends = [.. atLeader.Select(static _ => new ShardResult(ShardResultKind.MustRunLong))];
+        atLeader[0].NeedsLeader = true;
+        ReadOnlyMemory<byte> answer = RequestWire.Encode(ends, atLeader, isTold);
+
+        Assert.Equal(ShardResultKind.MustRunLong, RequestWire.ReadEnds(answer, atFollower)![0].Kind);
+        Assert.Equal(isTold, atFollower[0].NeedsLeader);
+        Assert.Equal(isTold, answer.Span[0] != (byte)ShardResultKind.MustRunLong);
+    }
+
     [Fact]
     public void Bytes_that_are_cut_or_go_on_are_refused()
     {

@@ -43,6 +43,18 @@ public sealed class LargeCallTests
         await UntilAsync(() => node.Node.Host.Settings.Memory.Taken == 0);
     }
 
+    /// <summary>A client may spread its long calls over all nodes, so only the leader sees how much time they take.</summary>
+    [Fact]
+    public async Task A_leader_reports_the_long_calls_of_other_nodes_with_their_client()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        var clients = new List<string?>();
+        node.Leader!.Parts!.OnForwardedStop = call => clients.Add(call.Client);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskAsync(["DEL", .. Keys]);
+        Assert.StartsWith("127.0.0.1:", Assert.Single(clients), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_forwarded_transaction_has_very_many_commands()
     {

@@ -49,7 +49,6 @@ public sealed class MemoryWaitTests
         Assert.Equal(":0", await client.ReadAsync());
     }
 
-    /// <summary>Blocked clients hold that memory with the pipelines behind their blocking commands.</summary>
     [Fact]
     public async Task A_large_command_does_not_wait_for_memory_that_is_never_freed()
     {

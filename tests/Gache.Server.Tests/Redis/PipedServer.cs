@@ -2,7 +2,9 @@ using System.Globalization;
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
+using Gache.EndToEnd.Harness;
 using Gache.Redis;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Resp;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
@@ -15,13 +17,22 @@ internal sealed class PipedServer : IDisposable
 {
     public PipedServer(TestNode node) => Listener = new RedisListener(node.Host.Settings, node.Host.Parts);
 
+    private PipedServer(RedisListener listener) => Listener = listener;
+
     public RedisListener Listener { get; }
 
     public RedisHost Server => Listener.Host;
 
+    /// <summary>Returns a server that disconnects no idle client for its transaction, however long the test takes.</summary>
+    public static PipedServer WithoutCutOffs(TestNode node) =>
+        new(new RedisListener(new RedisHost(node.Host.Settings, node.Host.Parts, new Random(1)), new SlowClients(new HandClock())));
+
     /// <summary>Connects a client.</summary>
     /// <param name="unread">The number of bytes from which on the server waits for the client to read.</param>
     public PipedClient Connect(int unread = 64 * 1024) => new(Listener, unread);
+
+    /// <summary>Connects a client whose reads and blocking commands end when it is cut off, as those of a socket do.</summary>
+    public PipedClient ConnectClosable() => new(Listener, 64 * 1024, isClosable: true);
 
     /// <summary>True while a command waits for the memory of its reply.</summary>
     public bool IsAReplyWaiting => !Server.Node.Gates.Own.Retries.IsIdle;
@@ -39,14 +50,21 @@ internal sealed class PipedClient : IAsyncDisposable
     private readonly Stream replies;
     private readonly Link connection;
     private readonly Task serving;
+    private readonly CancellationTokenSource closed = new();
 
-    public PipedClient(RedisListener server, int unread)
+    public PipedClient(RedisListener server, int unread, bool isClosable = false)
     {
         toClient = new Pipe(new PipeOptions(
             writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: unread, resumeWriterThreshold: Math.Max(1, unread / 2),
             useSynchronizationContext: false));
         replies = toClient.Reader.AsStream();
         connection = new Link(new Transport(toNode.Reader, toClient.Writer));
+        if (isClosable)
+        {
+            (connection.ConnectionClosed, connection.Closed) = (closed.Token, closed);
+            closed.Token.Register(() => toNode.Writer.Complete());
+        }
+
         serving = server.ServeAsync(connection);
         Connection = (RedisConnection)server.Host.Sessions[server.Host.Sessions.Keys.Max()].Connection;
     }
@@ -58,6 +76,13 @@ internal sealed class PipedClient : IAsyncDisposable
     public bool IsCutOff => connection.IsAborted;
 
     public async Task SendAsync(ReadOnlyMemory<byte> bytes) => await toNode.Writer.WriteAsync(bytes, TestContext.Current.CancellationToken);
+
+    /// <summary>Sends a command, and does <see cref="ReadAsync"/>.</summary>
+    public async Task<string> AskAsync(params string[] words)
+    {
+        await SendAsync(RespClient.Encode(words));
+        return await ReadAsync();
+    }
 
     /// <summary>Reads one reply that is no array. Returns its first line.</summary>
     public async Task<string> ReadAsync()
@@ -88,6 +113,7 @@ internal sealed class PipedClient : IAsyncDisposable
         await toClient.Reader.CompleteAsync();
         await toNode.Writer.CompleteAsync();
         await serving;
+        closed.Dispose();
     }
 
     private sealed class Link(IDuplexPipe transport) : ConnectionContext
@@ -95,6 +121,8 @@ internal sealed class PipedClient : IAsyncDisposable
         private volatile bool isAborted;
 
         public bool IsAborted => isAborted;
+
+        public CancellationTokenSource? Closed { get; set; }
 
         public override string ConnectionId { get; set; } = "1";
 
@@ -106,7 +134,11 @@ internal sealed class PipedClient : IAsyncDisposable
 
         public override IDuplexPipe Transport { get; set; } = transport;
 
-        public override void Abort(ConnectionAbortedException abortReason) => isAborted = true;
+        public override void Abort(ConnectionAbortedException abortReason)
+        {
+            isAborted = true;
+            _ = Closed?.CancelAsync();
+        }
     }
 
     private sealed class Transport(PipeReader input, PipeWriter output) : IDuplexPipe

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Net.Sockets;
+using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Replication;
@@ -166,33 +167,34 @@ public sealed class RedisBoundsTests
     public async Task Transactions_that_wait_for_their_end_share_a_budget()
     {
         await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(256));
-        var clients = new List<RespClient>();
-        string reply = "QUEUED";
+        using PipedServer server = PipedServer.WithoutCutOffs(node);
+        var clients = new List<PipedClient>();
+        string reply = "+QUEUED";
         try
         {
-            while (reply == "QUEUED" && clients.Count < 50)
+            while (reply == "+QUEUED" && clients.Count < 50)
             {
-                clients.Add(await RespClient.OpenAsync(node.EndPoint));
+                clients.Add(server.Connect());
                 await clients[^1].AskAsync("MULTI");
-                for (int i = 0; i < 7 && reply == "QUEUED"; i++) reply = await clients[^1].AskAsync("SET", "k", Large);
+                for (int i = 0; i < 7 && reply == "+QUEUED"; i++) reply = await clients[^1].AskAsync("SET", "k", Large);
             }
 
             Assert.StartsWith("-TRYAGAIN", reply, StringComparison.Ordinal);
             Assert.StartsWith("-EXECABORT", await clients[^1].AskAsync("EXEC"), StringComparison.Ordinal);
-            Assert.Equal("OK", await clients[^1].AskAsync("MULTI"));
-            Assert.Equal("QUEUED", await clients[^1].AskLineAsync("SET k small"));
-            Assert.Equal("[OK]", await clients[^1].AskAsync("EXEC"));
+            Assert.Equal("+OK", await clients[^1].AskAsync("MULTI"));
+            Assert.Equal("+QUEUED", await clients[^1].AskAsync("SET", "k", "small"));
+            Assert.Equal(("*1", "+OK"), (await clients[^1].AskAsync("EXEC"), await clients[^1].ReadAsync()));
 
             // Each of these ends gives the room back.
-            Assert.StartsWith("[", await clients[0].AskAsync("EXEC"), StringComparison.Ordinal);
-            Assert.Equal("OK", await clients[1].AskAsync("DISCARD"));
-            Assert.Equal("RESET", await clients[2].AskAsync("RESET"));
-            Assert.Equal("OK", await clients[^1].AskAsync("MULTI"));
-            for (int i = 0; i < 7; i++) Assert.Equal("QUEUED", await clients[^1].AskAsync("SET", "k", Large));
+            Assert.Equal("*7", await clients[0].AskAsync("EXEC"));
+            Assert.Equal("+OK", await clients[1].AskAsync("DISCARD"));
+            Assert.Equal("+RESET", await clients[2].AskAsync("RESET"));
+            Assert.Equal("+OK", await clients[^1].AskAsync("MULTI"));
+            for (int i = 0; i < 7; i++) Assert.Equal("+QUEUED", await clients[^1].AskAsync("SET", "k", Large));
         }
         finally
         {
-            foreach (RespClient client in clients) client.Dispose();
+            foreach (PipedClient client in clients) await client.DisposeAsync();
         }
     }
 
@@ -201,19 +203,20 @@ public sealed class RedisBoundsTests
     public async Task Short_commands_and_watched_keys_count_for_the_budget_of_transactions()
     {
         await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(256));
-        var clients = new List<RespClient>();
+        using PipedServer server = PipedServer.WithoutCutOffs(node);
+        var clients = new List<PipedClient>();
         try
         {
-            for (string reply = "QUEUED"; reply == "QUEUED" && clients.Count < 50;)
+            for (string reply = "+QUEUED"; reply == "+QUEUED" && clients.Count < 50;)
             {
-                clients.Add(await RespClient.OpenAsync(node.EndPoint));
+                clients.Add(server.Connect());
                 await clients[^1].AskAsync("MULTI");
-                for (int i = 0; i < 7 && reply == "QUEUED"; i++) reply = await clients[^1].AskAsync("SET", "k", Large);
+                for (int i = 0; i < 7 && reply == "+QUEUED"; i++) reply = await clients[^1].AskAsync("SET", "k", Large);
             }
 
             // Less than half a MiB is free now.
-            using RespClient pings = await RespClient.OpenAsync(node.EndPoint);
-            await pings.SendAllAsync([RespClient.Encode("MULTI"), .. Enumerable.Repeat(RespClient.Encode("PING"), 9_000), RespClient.Encode("DISCARD")]);
+            await using PipedClient pings = server.Connect();
+            await pings.SendAsync(Encoding.ASCII.GetBytes($"MULTI\r\n{string.Concat(Enumerable.Repeat("PING\r\n", 9_000))}DISCARD\r\n"));
             var replies = new HashSet<string>();
             for (int i = 0; i < 9_002; i++) replies.Add((await pings.ReadAsync()).Split(' ')[0]);
             Assert.Contains("-TRYAGAIN", replies);
@@ -221,18 +224,18 @@ public sealed class RedisBoundsTests
             string[] keys = [.. Enumerable.Range(0, 128).Select(i => $"{{t}}{i}{new string('k', 2_000)}")];
             for (int i = 0; i < 3; i++)
             {
-                clients.Add(await RespClient.OpenAsync(node.EndPoint));
+                clients.Add(server.Connect());
                 string watched = await clients[^1].AskAsync(["WATCH", .. keys]);
-                if (i == 0) Assert.Equal("OK", watched);
+                if (i == 0) Assert.Equal("+OK", watched);
                 if (i == 2) Assert.StartsWith("-TRYAGAIN", watched, StringComparison.Ordinal);
             }
 
-            Assert.Equal("OK", await clients[^3].AskAsync("UNWATCH"));
-            Assert.Equal("OK", await clients[^1].AskAsync(["WATCH", .. keys]));
+            Assert.Equal("+OK", await clients[^3].AskAsync("UNWATCH"));
+            Assert.Equal("+OK", await clients[^1].AskAsync(["WATCH", .. keys]));
         }
         finally
         {
-            foreach (RespClient client in clients) client.Dispose();
+            foreach (PipedClient client in clients) await client.DisposeAsync();
         }
     }
 

@@ -161,6 +161,18 @@ public sealed class RestTests
     }
 
     [Fact]
+    public async Task A_blocked_request_holds_no_memory_for_the_commands_that_have_run()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        string value = new('x', 900_000);
+        Task<string> waiting = PostAsync(node, "/pipeline", $"[[`SET`,`a`,`{value}`],[`BLPOP`,`jobs`,0],[`STRLEN`,`a`]]");
+        await InfoShowsAsync(node, "blocked_clients:1");
+        await Polling.UntilAsync(() => node.Host.Settings.Memory.Taken < 100_000);
+        await PostAsync(node, "/rpush/jobs/one");
+        Assert.Equal("200 [{`result`:`OK`},{`result`:[`jobs`,`one`]},{`result`:900000}]", await waiting);
+    }
+
+    [Fact]
     public async Task A_client_that_has_left_gets_no_item_and_leaves_no_session()
     {
         await using TestNode node = await TestNode.StartRealAsync();

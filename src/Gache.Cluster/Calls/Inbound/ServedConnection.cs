@@ -146,6 +146,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
                 Host = host,
                 Expected = preamble.ExpectedReceiver,
                 ReadsCausesAsText = preamble.Version < FeatureGates.LimitCauses,
+                KnowsLeaderOnly = preamble.Version >= FeatureGates.LeaderOnlyScripts,
             };
             options.Handler.Met(caller);
         }

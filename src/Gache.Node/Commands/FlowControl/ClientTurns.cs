@@ -72,9 +72,10 @@ internal sealed class ClientTurns(ShardGates gates, CommandDeadline deadline, Ac
         WaitAsync(new TurnRequest(gate, lane, Work: 1, isWrite));
 
     /// <summary>Runs a long request when few others of this node are under way at its shard's leader, or at its reader.</summary>
-    public async Task<ShardResult> RunLongAsync(ShardGate gate, bool isWrite, Func<Task<ShardResult>> run)
+    public async Task<ShardResult> RunLongAsync(ShardGate gate, Func<ShardGate, TurnLane> laneOf, Func<Task<ShardResult>> run)
     {
-        using Turn turn = await BeginAsync(gate, isWrite ? gate.LongRequests : gate.LongReads, isWrite).ConfigureAwait(false);
+        TurnLane lane = laneOf(gate);
+        using Turn turn = await BeginAsync(gate, lane, isWrite: lane == gate.LongRequests).ConfigureAwait(false);
         if (!turn.IsHeld) return ShardResult.Refused(new Refusal(RefusalCode.DeadlineInQueue, RedisErrors.LateDetail));
         ShardResult end = await run().ConfigureAwait(false);
         turn.End(end.ShowsProgress);

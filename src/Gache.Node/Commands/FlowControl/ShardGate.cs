@@ -25,6 +25,7 @@ internal sealed class ShardGate
         (smallWrites, largeWrites) = (new(writes, isSmall: true), new(writes));
         LongRequests = new(new(limits with { LeastWindow = 2 }));
         LongReads = new(new(limits with { LeastWindow = 2 }));
+        LongScripts = new(new(limits with { LeastWindow = 2 }));
         Flushes = new(new(limits with { LeastWindow = ManyLimits.MaxDeletions }));
         Retries = new(new(limits with { LeastWindow = 4 }));
     }
@@ -35,6 +36,9 @@ internal sealed class ShardGate
     /// <summary>The lane of long requests to a follower. It is like <see cref="LongRequests"/>.</summary>
     public TurnLane LongReads { get; }
 
+    /// <summary>The same for scripts that name a write command. They go to another follower.</summary>
+    public TurnLane LongScripts { get; }
+
     /// <summary>The lane of flushes. Each counts as 1. A node uses that of its own shard for all.</summary>
     public TurnLane Flushes { get; }
 
@@ -42,7 +46,7 @@ internal sealed class ShardGate
     public TurnLane Retries { get; }
 
     /// <summary>All lanes.</summary>
-    public TurnLane[] Lanes => [smallReads, largeReads, smallWrites, largeWrites, LongRequests, LongReads, Flushes, Retries];
+    public TurnLane[] Lanes => [smallReads, largeReads, smallWrites, largeWrites, LongRequests, LongReads, LongScripts, Flushes, Retries];
 
     /// <summary>True if clients wait for large turns.</summary>
     public bool IsContended => !largeReads.Queue.IsEmpty || !largeWrites.Queue.IsEmpty;
@@ -67,6 +71,7 @@ internal sealed class ShardGate
     {
         largeReads.Window.NoteProgress(milliseconds);
         LongReads.Window.NoteProgress(milliseconds);
+        LongScripts.Window.NoteProgress(milliseconds);
         if (!isWrite) return;
         largeWrites.Window.NoteProgress(milliseconds);
         LongRequests.Window.NoteProgress(milliseconds);

@@ -168,6 +168,21 @@ internal sealed class SlowClients(TimeProvider time, int pieceBytes = ApiSetting
         return false;
     }
 
+    /// <summary>Takes a part of a budget, and cuts off as many stalled holders as that needs. It waits for no other holder.</summary>
+    /// <param name="budget">The budget.</param>
+    /// <param name="tryTake">Takes the part if it is free.</param>
+    /// <returns>False if there was no room.</returns>
+    public async ValueTask<bool> TakeAsync(ByteBudget budget, Func<bool> tryTake)
+    {
+        for (TimeSpan waited = TimeSpan.Zero; !tryTake(); waited += LookAgain)
+        {
+            if (waited >= LongestStandstill || !MakeRoom(budget)) return false;
+            await Task.Delay(LookAgain).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
     /// <summary>Takes a share for an answer whose size is not known yet. Makes room if the budget is used up.</summary>
     /// <remarks>A reduced budget has only a few such shares, and a few clients use it up. So the request then waits for its turn.</remarks>
     /// <returns>False if there was no room.</returns>
