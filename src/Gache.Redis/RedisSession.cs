@@ -423,13 +423,19 @@ internal sealed class RedisSession : IDisposable
     }
 
     /// <summary>Call this after each login and logout. A client that changes its application keeps nothing of the last one (P13).</summary>
+    /// <remarks>
+    /// A pool hands one connection to several applications. Only the state of the pool's library stays: its name and version,
+    /// the protocol version, the reply mode, and whether it can follow redirects.
+    /// </remarks>
     public void FollowLogin()
     {
         ApplicationCounters? next = Application == 0 ? null : host.Node.Usage.CountersOf(Application);
         if (next == Usage) return;
         Usage?.CountConnection(-1);
         (Usage = next)?.CountConnection(1);
-        (Turns.Application, Monitor) = (Application, null);
+        (Turns.Application, Monitor, Sync) = (Application, null, default);
+        (Database, IsReadOnly, Details.Name, Credit) = (0, false, "", new());
+        Written.Clear();
         tracking?.TurnOff();
         EndTransaction();
         EndSubscriptions();

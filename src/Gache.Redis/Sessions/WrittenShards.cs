@@ -14,6 +14,9 @@ internal sealed class WrittenShards(Router router)
     /// <summary>Notes a write at this node's replica.</summary>
     public void AddOwn() => hasOwn = true;
 
+    /// <summary>Forgets all writes.</summary>
+    public void Clear() => (shards, hasOwn) = (null, false);
+
     /// <summary>Notes the shards of an operation that has ended, if it has changed keys.</summary>
     public void Add(CommandOperation? operation)
     {

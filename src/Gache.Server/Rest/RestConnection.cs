@@ -82,9 +82,9 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
         {
             session.IsStandalone = true; // a client of HTTP cannot follow MOVED
             session.IsOverHttp = true;
-            session.Credit = credit; // a worker pops a job with one request, and puts it back with the next
             if (login is not null) session.Login.LogInAs(login);
             session.FollowLogin();
+            session.Credit = credit; // a worker pops a job with one request, and puts it back with the next
         });
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         memory.Dispose();

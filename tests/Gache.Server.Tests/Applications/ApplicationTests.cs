@@ -97,6 +97,20 @@ public sealed class ApplicationTests
     }
 
     [Fact]
+    public async Task A_pooled_connection_begins_anew_when_it_logs_in_as_another_application()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        (string ofShop, string ofBlog) = (await cluster.AddAsync("shop"), await cluster.AddAsync("blog"));
+        RespClient pooled = await cluster.LogInAsync(0, ofShop);
+        foreach ((string last, string next) in ((string, string)[])[(ofShop, ofBlog), (ofBlog, "root"), ("root", ofShop)])
+        {
+            await pooled.AskLinesAsync("SELECT 2", "CLIENT SETNAME site", "CLIENT SETINFO LIB-NAME phpredis", $"AUTH {last}", "AUTH wrong");
+            Assert.Matches(" name=site .* db=2 ", await pooled.AskLineAsync("CLIENT INFO"));
+            Assert.Matches(" name= .* db=0 .* lib-name=phpredis ", (await pooled.AskLinesAsync($"AUTH {next}", "CLIENT INFO"))[^1]);
+        }
+    }
+
+    [Fact]
     public async Task Clients_slow_commands_and_monitors_stay_within_their_application()
     {
         await using ApplicationCluster cluster = await StartAsync();
