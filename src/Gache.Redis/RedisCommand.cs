@@ -102,9 +102,8 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>Returns the error for a subcommand that gache does not have.</summary>
     public RespError UnknownSubcommand(in RespArgs args)
     {
-        bool isInRedis = !args.Is(1, "MAINT_NOTIFICATIONS"u8); // libraries probe for it, and Redis 7 lacks it, too
         return new RespError(
-            isInRedis ? ErrorKind.Unsupported : ErrorKind.Ordinary,
+            Metrics.Probes.IsOfNewerServers(args) ? ErrorKind.Ordinary : ErrorKind.Unsupported,
             $"ERR unknown subcommand '{args.Text(1)}': {Name} supports {PlainSyntax}");
     }
 

@@ -294,7 +294,7 @@ internal sealed class RedisHost : IDisposable
     public void Ended(RedisSession session, RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)
     {
         if (command is not null) session.Details.LastCommand = command.NameWith(args);
-        Counters.Count(command, outcome.Error, microseconds);
+        Counters.Count(command, outcome.Error, microseconds, isProbe: outcome.Error is { } error && Probes.Expect(args, error));
         if (Sentinel is null) CountOutcome(command, args, outcome);
         if (node.Top.Sample is { } sample && Sentinel is null)
             RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);

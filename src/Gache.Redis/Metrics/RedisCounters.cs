@@ -42,9 +42,11 @@ internal sealed class RedisCounters
     /// <param name="command">The command; null for one that gache does not have.</param>
     /// <param name="error">The error that was the reply; null if it was none.</param>
     /// <param name="microseconds">How long it took. A coarse clock gives 0 for most commands, but the sum is right.</param>
-    public void Count(RedisCommand? command, RespError? error, long microseconds)
+    /// <param name="isProbe">True if the client expects the error (<see cref="Probes"/>). INFO counts it like others, as in Redis.</param>
+    public void Count(RedisCommand? command, RespError? error, long microseconds, bool isProbe = false)
     {
         ref CommandCounts counts = ref commands[command?.Index ?? commands.Length - 1];
+        if (error is not null) Interlocked.Increment(ref isProbe ? ref counts.FailedProbes : ref counts.OtherErrors);
         if (error is not null && CountError(error))
         {
             Interlocked.Increment(ref counts.Rejected);
@@ -92,7 +94,8 @@ internal sealed class RedisCounters
         {
             string name = at < RedisCommands.All.Count ? RedisCommands.All[at].Name.ToLowerInvariant() : "other";
             if (commands[at].Done is var good and > 0) yield return Of(good, name, "ok");
-            if (commands[at].Failed + commands[at].Rejected is var bad and > 0) yield return Of(bad, name, "error");
+            if (commands[at].OtherErrors is var bad and > 0) yield return Of(bad, name, "error");
+            if (commands[at].FailedProbes is var expected and > 0) yield return Of(expected, name, "probe");
         }
     }
 
@@ -131,6 +134,12 @@ internal struct CommandCounts
 
     /// <summary>How often it was refused before it was executed.</summary>
     public long Rejected;
+
+    /// <summary>The part of <see cref="Failed"/> and <see cref="Rejected"/> that clients expect.</summary>
+    public long FailedProbes;
+
+    /// <summary>The rest of both.</summary>
+    public long OtherErrors;
 
     /// <summary>The time from the start to the reply of all <see cref="Calls"/>.</summary>
     public long Microseconds;

@@ -137,6 +137,22 @@ public sealed class ConfigTests
     }
 
     [Fact]
+    public async Task Errors_that_libraries_expect_in_their_greetings_do_not_count_as_errors_of_the_metric()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string[] replies = await client.AskLinesAsync(
+            "client maint_notifications on", "CLIENT CAPA redirect", "CLIENT SETINFO OTHER x", "HELLO 4", "SENTINEL MASTERS");
+        Assert.All(replies, static reply => Assert.StartsWith("-", reply, StringComparison.Ordinal));
+        Assert.DoesNotMatch("""gache_redis_commands_total\S*"error["]""", (await node.AskAsync("GET", "/metrics")).Text);
+
+        await client.AskLineAsync("CLIENT PAUSE 1");
+        string metrics = (await node.AskAsync("GET", "/metrics")).Text;
+        Assert.Matches("""gache_redis_commands_total\S*"client",result="error"\S* 1""", metrics);
+        Assert.Matches("""gache_redis_commands_total\S*"client",result="probe"\S* 3""", metrics);
+    }
+
+    [Fact]
     public async Task The_slow_log_and_the_time_limit_follow_their_settings()
     {
         await using TestNode node =
