@@ -27,6 +27,15 @@ public sealed class RenamedCommands
         return null;
     }
 
+    /// <summary>Returns true if clients cannot send a command under its real name.</summary>
+    public bool Hides(string name)
+    {
+        for (int i = names.Count - 1; i >= 0; i--)
+            if (Ascii.EqualsIgnoreCase(names[i].Sent, name)) return !Ascii.EqualsIgnoreCase(names[i].Real, name);
+
+        return false;
+    }
+
     /// <summary>Returns the name under which clients can send a command; null if it has no other than its real one.</summary>
     public byte[]? SentNameOf(ReadOnlySpan<byte> real)
     {

@@ -92,7 +92,7 @@ internal sealed partial class Dispatcher
         help = new HelpPage(settings);
         applications = new ApplicationEndpoint(node);
         var watched = new WatchedValues(node.Router, settings.Memory.Part(MemoryBudgets.WatchedValues), node.Clients);
-        watch = new WatchEndpoint(router, counters.Watches, watched, new WatchListing(node.Router, settings.ForwardTimeout));
+        watch = new WatchEndpoint(settings, router, counters.Watches, watched, new WatchListing(node.Router, settings.ForwardTimeout));
         openApi = new OpenApiPage(settings);
         docs = new DocsPage(settings);
     }
@@ -213,6 +213,7 @@ internal sealed partial class Dispatcher
 
     private Task RouteRest(HttpContext context, Target target, Grant grant, Permit? permit)
     {
+        if (settings.RefusalOfPath(target.Path) is { } turnedOff) return turnedOff.SendAsync(context);
         switch (target.Path)
         {
             case "/" or "" when HealthPages.IsProbe(context): return HealthPages.AnswerReadyAsync(context, this, grant, default); // "" is the path of OPTIONS *

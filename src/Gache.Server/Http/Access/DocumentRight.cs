@@ -1,4 +1,5 @@
 using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Store;
 using Gache.Store.Items;
@@ -11,16 +12,16 @@ internal static class DocumentRight
 {
     /// <summary>The refusal in place of a document.</summary>
     public static readonly Declined Missing =
-        new(ProblemTable.Forbidden, "the key holds a JSON document. To read it, the user needs the ACL permission +json.get");
+        new(ProblemTable.Forbidden, "the key holds a JSON document, and JSON.GET is not allowed. A user with ACL rules needs +json.get");
 
     /// <summary>Returns true if a user may read no documents.</summary>
-    public static bool IsMissing(Grant grant) => grant.FindForbidden(RouteCommands.GetDocument) is not null;
+    public static bool IsMissing(ApiSettings settings, Grant grant) => settings.RefusalOf(grant, RouteCommands.GetDocument) is not null;
 
     /// <summary>Marks the request of such a user, also for the node to which it is forwarded.</summary>
     /// <remarks>Call it after the permit was taken, so that a later change of the rules ends the request.</remarks>
-    public static void Note(HttpContext context, Grant grant)
+    public static void Note(HttpContext context, ApiSettings settings, Grant grant)
     {
-        if (IsMissing(grant)) context.Request.Headers[Headers.NoDocuments] = "1";
+        if (IsMissing(settings, grant)) context.Request.Headers[Headers.NoDocuments] = "1";
     }
 
     /// <summary>Returns true if the answer must not have the value of a key.</summary>

@@ -1,10 +1,15 @@
 using Gache.Commands.Acl;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
 using Gache.Server.Http.Keys;
+using Gache.Server.Http.Top;
 using Gache.Store.Transactions;
 
 namespace Gache.Server.Http.Access;
 
 /// <summary>The Redis commands that HTTP requests count as. A user with ACL rules needs all commands of its request (P13).</summary>
+/// <remarks><c>rename-command</c> turns a request off for all users, because a request cannot give a command's new name.</remarks>
 internal static class RouteCommands
 {
     /// <summary>A read that answers only with a string, and a comparison.</summary>
@@ -39,6 +44,34 @@ internal static class RouteCommands
     private static readonly AclCommand[] Scan = AclCommand.Named("scan");
     private static readonly AclCommand[] Select = AclCommand.Named("select");
 
+    /// <summary>Returns the refusal of a request that counts as these commands; null if the client may run them all.</summary>
+    public static Declined? RefusalOf(this ApiSettings settings, Grant grant, ReadOnlySpan<AclCommand> commands)
+    {
+        foreach (AclCommand command in commands)
+            if (settings.Renamed?.Hides(command.Name) is true) return TurnedOff(command.Name);
+
+        return Refused.OfCommands(grant, commands);
+    }
+
+    /// <summary>Returns the refusal of a path that offers what a renamed command does; else null.</summary>
+    /// <remarks>ACL rules need no such table: they protect the names of keys by patterns, and the other paths by roles.</remarks>
+    public static Declined? RefusalOfPath(this ApiSettings settings, ReadOnlySpan<char> path) => settings.Renamed is null ? null
+        : settings.RefusalOfRenamed(path switch
+        {
+            "/keys" => ["keys"],
+            "/backup" => ["sync", "psync"],
+            "/metrics" => ["info"],
+            TopPage.Path => ["monitor", "client"],
+            "/access/me" => [],
+            "/access" or ApplicationEndpoint.Path => ["acl"],
+            _ when path.StartsWith("/access/", StringComparison.Ordinal) => ["acl"],
+            _ when path.StartsWith(ApplicationEndpoint.Path + "/", StringComparison.Ordinal) => ["acl"],
+            _ => (string[])[],
+        });
+
+    /// <summary>Returns the refusal of a watch on a prefix, which shows the names and values of other clients' writes; else null.</summary>
+    public static Declined? RefusalOfPrefixWatch(this ApiSettings settings) => settings.RefusalOfRenamed(["keys", "scan", "monitor"]);
+
     /// <summary>Returns the commands of an operation on one key.</summary>
     public static AclCommand[] Of(TxnOperationKind kind, ulong ttlMilliseconds) => kind switch
     {
@@ -71,6 +104,13 @@ internal static class RouteCommands
         AclCommand[] listing = !isInitial ? [] : isPrefix ? Scan : Get;
         return In(database, WithValues(withValues, [.. AclCommand.Named(isPrefix ? "psubscribe" : "subscribe"), .. listing]));
     }
+
+    private static Declined? RefusalOfRenamed(this ApiSettings settings, string[] names) =>
+        settings.Renamed is { } renamed && Array.Find(names, renamed.Hides) is { } name ? TurnedOff(name) : null;
+
+    private static Declined TurnedOff(string name) => new(
+        ProblemTable.Forbidden,
+        $"this request is turned off, because it does what {name.ToUpperInvariant()} does, and rename-command has changed that command");
 
     private static AclCommand[] WithValues(bool withValues, AclCommand[] commands) => withValues ? [.. commands, .. GetAny] : commands;
 

@@ -47,11 +47,11 @@ internal sealed class KeyEndpoint(
             return ProblemAnswer.SendAsync(context, badQuery, detail);
         Rights rights = isRead ? Rights.Read : query.Counter is not null || query.ReadsValue ? Rights.Read | Rights.Write : Rights.Write;
         if (PermitOf(grant, rights, key) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
-        if (grant.User.Rules is not null)
+        if (grant.User.Rules is not null || settings.Renamed is not null)
         {
-            if (Refused.OfCommands(grant, RouteCommands.OfKey(method, isRead, query)) is { } forbidden) return forbidden.SendAsync(context);
-            if (isRead && grant.FindForbidden(RouteCommands.GetAny) is not null) context.Request.Headers[Headers.OnlyStrings] = "1";
-            DocumentRight.Note(context, grant);
+            if (settings.RefusalOf(grant, RouteCommands.OfKey(method, isRead, query)) is { } forbidden) return forbidden.SendAsync(context);
+            if (isRead && settings.RefusalOf(grant, RouteCommands.GetAny) is not null) context.Request.Headers[Headers.OnlyStrings] = "1";
+            DocumentRight.Note(context, settings, grant);
         }
 
         if (isRead) return Read(context, permit, shard, key.ToArray(), query);
@@ -95,7 +95,7 @@ internal sealed class KeyEndpoint(
     }
 
     private Task WriteKeepingType(HttpContext context, Grant grant, IShard shard, KeyWrite write, DocumentWrite document) =>
-        documentWrites.KeepTypeAsync(context, write.Permit, shard, document, Refused.OfCommands(grant, RouteCommands.SetDocument), body =>
+        documentWrites.KeepTypeAsync(context, write.Permit, shard, document, settings.RefusalOf(grant, RouteCommands.SetDocument), body =>
             body is { } read ? WriteReadBody(context, shard, write, read) : Write(context, shard, write, KeyOf(context)));
 
     /// <summary>Writes a body that was read already. If this node does not lead, its replica names the leader.</summary>

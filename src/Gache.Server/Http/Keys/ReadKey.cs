@@ -114,7 +114,7 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
         {
             answer.Dispose();
             return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden,
-                "the key is not a string. To read it, the user needs the ACL permissions +hgetall and +lrange");
+                "the key is not a string, and HGETALL or LRANGE is not allowed. A user with ACL rules needs +hgetall and +lrange");
         }
 
         if (answer.Collection is not { } size) return ValueAnswer.SendAsync(context, answer, settings.BufferBytes, packed.Pinned);

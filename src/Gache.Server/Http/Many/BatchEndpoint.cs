@@ -153,7 +153,7 @@ internal sealed class BatchEndpoint(
             rest = end < 0 ? default : rest[(end + 1)..];
             taken++;
             if (IsBlank(line.Span)) continue;
-            window.Add(BatchLine.Parse(grant, permit, line, taken, settings.MaxValueBytes));
+            window.Add(BatchLine.Parse(grant, permit, line, taken, settings));
             if (window[^1] is { HasPermit: true } allowed) top.Sample?.CountKey(0, allowed.Key, !allowed.IsRead);
             bytes += line.Length;
         }
@@ -174,7 +174,7 @@ internal sealed class BatchEndpoint(
             first ??= (line, number);
         }
 
-        string cause = BatchLine.Parse(grant, permit, body[first!.Value.Line], first.Value.Number, settings.MaxValueBytes).Failure!.Detail;
+        string cause = BatchLine.Parse(grant, permit, body[first!.Value.Line], first.Value.Number, settings).Failure!.Detail;
         string advice = cause.Contains("--data-binary", StringComparison.Ordinal)
             ? ""
             : ". Send one JSON command per line, as with curl --data-binary @FILE";

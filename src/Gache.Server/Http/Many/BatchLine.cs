@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Replication.Node;
@@ -35,9 +36,9 @@ internal sealed class BatchLine : ShardOperation
     public bool HasError => Failure is not null || Result.Answer.Status != ApplyStatus.Done
         || (Result.Kind == ShardResultKind.Read && !Result.Answer.Existed) || Result.IsUnpacked || IsHidden;
 
-    private Grant? Client { get; init; }
+    private bool HidesDocuments { get; init; }
 
-    private bool IsHidden => Result.Collection is { Kind: ValueKind.Json } && DocumentRight.IsMissing(Client!);
+    private bool IsHidden => Result.Collection is { Kind: ValueKind.Json } && HidesDocuments;
 
     /// <summary>Returns true if a line is one JSON object with the field <c>op</c>. It may still be invalid in other ways.</summary>
     public static bool IsCommand(ReadOnlySpan<byte> line)
@@ -61,20 +62,22 @@ internal sealed class BatchLine : ShardOperation
     /// <param name="permit">The permit that the client had when the batch came.</param>
     /// <param name="line">The bytes of the line.</param>
     /// <param name="number">The number of the line in the body, from 1.</param>
-    /// <param name="maxValueBytes">The largest value in bytes.</param>
-    public static BatchLine Parse(Grant grant, Permit permit, ReadOnlyMemory<byte> line, int number, int maxValueBytes)
+    /// <param name="settings">The settings of the node.</param>
+    public static BatchLine Parse(Grant grant, Permit permit, ReadOnlyMemory<byte> line, int number, ApiSettings settings)
     {
         try
         {
             using var json = JsonDocument.Parse(line);
-            (OperationText? operation, Problem? wrong, string detail) = OperationText.Read(json.RootElement, maxValueBytes, isAlone: true);
+            (OperationText? operation, Problem? wrong, string detail) =
+                OperationText.Read(json.RootElement, settings.MaxValueBytes, isAlone: true);
             bool isJudgedLater = permit.Ended.IsCancellationRequested; // with the others, which end with the first that is refused
             if (operation is not null)
             {
                 Declined? forbidden = isJudgedLater ? null
                     : grant.For(operation.Needs, operation.Key) is null ? Refused.OfKeys(grant, operation.Needs)
-                    : Refused.OfCommands(grant, RouteCommands.Of(operation.Kind, operation.Ttl.Milliseconds));
-                if (forbidden is null) return new BatchLine(operation, permit, null, "") { Client = grant };
+                    : settings.RefusalOf(grant, RouteCommands.Of(operation.Kind, operation.Ttl.Milliseconds));
+                if (forbidden is null)
+                    return new BatchLine(operation, permit, null, "") { HidesDocuments = DocumentRight.IsMissing(settings, grant) };
                 (wrong, detail, _) = forbidden;
             }
 

@@ -16,6 +16,7 @@ namespace Gache.Server.Http.Many;
 /// <summary>Answers <c>/keys</c>, <c>/batch</c> and <c>/txn</c>. Clients may ask any node.</summary>
 internal sealed class ManyEndpoints
 {
+    private readonly ApiSettings settings;
     private readonly RequestRouter router;
     private readonly ListKeys list;
     private readonly DeleteKeys deletions;
@@ -28,7 +29,7 @@ internal sealed class ManyEndpoints
     /// <param name="node">The parts of the node.</param>
     public ManyEndpoints(ApiSettings settings, RequestRouter router, ServerParts node)
     {
-        this.router = router;
+        (this.settings, this.router) = (settings, router);
         Router places = router.Leaders;
         var work = new ManyWork(router.Leaders, settings.ForwardTimeout);
         ByteBudget answers = settings.Memory.Part(MemoryBudgets.MultiKeyAnswers);
@@ -74,10 +75,10 @@ internal sealed class ManyEndpoints
         if (ManyQuery.Parse(rawQuery, isDelete, out ManyQuery query, out string detail) is { } wrong) return ProblemAnswer.SendAsync(context, wrong, detail);
         Rights rights = isDelete ? Rights.Write : Rights.Read;
         if (grant.ForAll(rights, query.Prefix) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
-        if (Refused.OfCommands(grant, RouteCommands.OfKeys(isDelete, query.WithValues, query.Database)) is { } forbidden)
+        if (settings.RefusalOf(grant, RouteCommands.OfKeys(isDelete, query.WithValues, query.Database)) is { } forbidden)
             return forbidden.SendAsync(context);
 
-        DocumentRight.Note(context, grant);
+        DocumentRight.Note(context, settings, grant);
         return LeaderToAsk(context, shard) is { } leader
             ? Redirect.SendAsync(context, leader)
             : isDelete ? deletions.AnswerAsync(context, permit, shard, query) : list.AnswerAsync(context, permit, shard, query);

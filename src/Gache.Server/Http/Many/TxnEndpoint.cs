@@ -77,7 +77,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
             return;
         }
 
-        DocumentRight.Note(context, grant);
+        DocumentRight.Note(context, settings, grant);
 
         // Check this before the transaction is proposed or forwarded. Only apply knows how long the answer is, and then it cannot be refused any more (P10, P11).
         if (txn.Reads
@@ -110,13 +110,13 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     }
 
     /// <summary>Checks the rights for all that the transaction may do, in both branches.</summary>
-    private static (Permit? Permit, Declined? Why) Judge(Grant grant, TxnCommand txn)
+    private (Permit? Permit, Declined? Why) Judge(Grant grant, TxnCommand txn)
     {
         Permit? permit = null;
         foreach (TxnCompare compare in txn.Compare)
         {
             if (grant.For(Rights.Read, compare.Key.Span) is not { } given) return (null, Refused.OfKeys(grant, Rights.Read));
-            if (Refused.OfCommands(grant, RouteCommands.Get) is { } why) return (null, why);
+            if (settings.RefusalOf(grant, RouteCommands.Get) is { } why) return (null, why);
             permit ??= given;
         }
 
@@ -124,11 +124,11 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         {
             Rights needs = OperationText.NeedsOf(operation.Kind);
             if (grant.For(needs, operation.Key.Span) is not { } given) return (null, Refused.OfKeys(grant, needs));
-            if (Refused.OfCommands(grant, RouteCommands.Of(operation.Kind, operation.TtlMilliseconds)) is { } why) return (null, why);
+            if (settings.RefusalOf(grant, RouteCommands.Of(operation.Kind, operation.TtlMilliseconds)) is { } why) return (null, why);
             permit ??= given;
         }
 
-        return Refused.OfCommands(grant, RouteCommands.Transaction) is { } forbidden ? (null, forbidden) : (permit, null);
+        return settings.RefusalOf(grant, RouteCommands.Transaction) is { } forbidden ? (null, forbidden) : (permit, null);
     }
 
     private static void Count(RequestSample sample, TxnCommand txn, IEnumerable<TxnOperation> executed)

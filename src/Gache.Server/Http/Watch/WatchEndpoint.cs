@@ -3,6 +3,7 @@ using System.Text;
 using Gache.Cluster.Watches;
 using Gache.Commands.Acl;
 using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
@@ -21,7 +22,8 @@ using Gache.Store;
 namespace Gache.Server.Http.Watch;
 
 /// <summary><c>GET /watch</c>: sends changes of keys as they happen, from all shards over one connection.</summary>
-internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters, WatchedValues values, WatchListing listing)
+internal sealed class WatchEndpoint(
+    ApiSettings settings, RequestRouter router, WatchCounters counters, WatchedValues values, WatchListing listing)
 {
     /// <summary>Sends events until the client leaves, or refuses the watch.</summary>
     public async Task AnswerAsync(HttpContext context, Grant grant, IShard? shard, Func<NodeWatches>? source, string query)
@@ -40,12 +42,6 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             return;
         }
 
-        if (shard is null || source is null)
-        {
-            await RetryStream.RefuseAsync(context, ProblemTable.NotServing, "the node is starting").ConfigureAwait(false);
-            return;
-        }
-
         ReadOnlySpan<byte> keys = asked.Filter.Bytes.Span[Databases.PrefixOf(asked.Database).Length..];
         if ((asked.Filter.IsPrefix ? grant.ForAll(Rights.Read, keys) : grant.For(Rights.Read, keys)) is not { } permit)
         {
@@ -54,13 +50,19 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
         }
 
         AclCommand[] commands = RouteCommands.OfWatch(asked.Filter.IsPrefix, asked.WithValues, asked.IsInitial, asked.Database);
-        if (Refused.OfCommands(grant, commands) is { } forbidden)
+        if ((settings.RefusalOf(grant, commands) ?? (asked.Filter.IsPrefix ? settings.RefusalOfPrefixWatch() : null)) is { } forbidden)
         {
             await forbidden.SendAsync(context).ConfigureAwait(false);
             return;
         }
 
-        DocumentRight.Note(context, grant);
+        if (shard is null || source is null)
+        {
+            await RetryStream.RefuseAsync(context, ProblemTable.NotServing, "the node is starting").ConfigureAwait(false);
+            return;
+        }
+
+        DocumentRight.Note(context, settings, grant);
         if (LeaderToAsk(context, shard) is { } leader)
         {
             await Redirect.SendAsync(context, leader).ConfigureAwait(false);
