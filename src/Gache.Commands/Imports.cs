@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Text;
 using Gache.Commands.Scripts;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
+using Gache.Store.Migration;
 using Gache.Store.Slots;
 
 namespace Gache.Commands;
@@ -17,6 +19,9 @@ public static class Imports
     private const int MaxTextBytes = 256 * 1024;
     private const int ShownKeyBytes = 200;
 
+    /// <summary>Eviction compares each key with all imports.</summary>
+    private const int MaxImports = 32;
+
     private static readonly KeyInEachSlot States = new([.. ReservedKeys.Import]);
 
     /// <summary>The error if another tool owns the import.</summary>
@@ -30,7 +35,7 @@ public static class Imports
         "IMPORT", CommandGroup.Cluster, "operation slot [argument…]", -3, "is used internally by [`gache import --follow`](moving.md)")
     {
         Access = KeyAccess.ReadWrite,
-        AccessOf = static args => args.Is(1, "STATE"u8) ? KeyAccess.Read : KeyAccess.ReadWrite,
+        AccessOf = static args => args.Is(1, "STATE"u8) || args.Is(1, "LIST"u8) ? KeyAccess.Read : KeyAccess.ReadWrite,
         ReachOf = static _ => Reach.Shard,
         SlotWithoutKeys = static args => SlotOf(args) ?? 0,
         Traits = CommandTraits.Dangerous,
@@ -64,34 +69,66 @@ public static class Imports
             : "several members are equal, and the source may have chosen different ones than gache would";
     }
 
-    private static int? SlotOf(in RespArgs args) =>
-        Numbers.TryParse(args.Span(2), out long slot) && slot is >= 0 and < Slot.Count ? (int)slot : null;
+    /// <summary>Reads the argument <c>slot[/name]</c>. The name is that of <see cref="ImportedKeys"/>.</summary>
+    private static int? SlotOf(in RespArgs args)
+    {
+        int slash = args.Span(2).IndexOf((byte)'/');
+        return Numbers.TryParse(slash < 0 ? args.Span(2) : args.Span(2)[..slash], out long slot) && slot is >= 0 and < Slot.Count
+            ? (int)slot
+            : null;
+    }
 
     private static void Execute(CommandContext context, in RespArgs args)
     {
         var keys = (AppliedKeys)context.Stored;
+        bool knowsNames = keys.ReachAllSlots(out _).FeatureLevel >= FeatureGates.NamedImports;
+        string? name = args.Text(2).Split('/', 2).ElementAtOrDefault(1);
+        ImportedKeys? named = name is not null && knowsNames ? ImportedKeys.Parse(name) : null;
         if (!context.Rights.Allows(KeyAccess.ReadWrite, [])) context.Fail("NOPERM IMPORT needs the permissions --read '' and --write ''");
-        else if (SlotOf(args) is not { } slot) context.Fail("ERR invalid slot");
+        else if (SlotOf(args) is not { } slot || named?.Name != name) context.Fail("ERR invalid slot");
+        else if (knowsNames && args.Is(1, "LIST"u8) && args.Count == 3) List(context, keys);
+        else if (knowsNames && args.Is(1, "RELEASE"u8) && args.Count == 4) Release(context, keys, slot, args[3].ToArray());
         else if (args.Count > 3 && (args[3].Length is 0 or > MaxTextBytes || args.Span(3).Contains((byte)'\n')))
             context.Fail("ERR invalid owner");
-        else ExecuteOn(context, args, keys, States.In(keys.SlotsWithImportState().FirstOrDefault(slot)));
+        else ExecuteOn(context, args, keys, slot, named);
     }
 
-    private static void ExecuteOn(CommandContext context, in RespArgs args, AppliedKeys keys, byte[] key)
+    private static void List(CommandContext context, AppliedKeys keys)
     {
-        var state = ImportState.Parse(keys.Find(key).Value);
+        List<UnfinishedImport> imports = keys.FindImports();
+        context.Reply.Array(imports.Count);
+        foreach (UnfinishedImport import in imports) context.Reply.Bulk(import.Keys?.Name ?? "");
+    }
+
+    private static void Release(CommandContext context, AppliedKeys keys, int slot, byte[] after)
+    {
+        IEnumerable<UnfinishedImport> running =
+            keys.FindImports().Where(one => !ImportState.Parse(keys.Find(one.StateKey).Value).HasStopped);
+        (slot, after) = new HeldDates(keys, [.. running.Select(static one => one.Keys).OfType<ImportedKeys>()]).Release(slot, after);
+        context.Reply.Array(2);
+        context.Reply.Number(slot);
+        context.Reply.Bulk(after);
+    }
+
+    private static void ExecuteOn(CommandContext context, in RespArgs args, AppliedKeys keys, int slot, ImportedKeys? named)
+    {
+        List<UnfinishedImport> all = keys.FindImports(), own = all.FindAll(one => one.Keys?.Name == named?.Name);
+        var state = ImportState.Parse(own is [var first, ..] ? keys.Find(first.StateKey).Value : default);
         ImportState next = state;
         RespError? error = null;
         if (args.Is(1, "BEGIN"u8) && args.Count == 5) // the new owner, and the owner that it has seen
         {
             if (state.Owner != args.Text(3)) (error, next) = (CheckOwner(args.Text(4)), state with { Owner = args.Text(3), Batch = 0 });
+            if (!state.Exists) error ??= ErrorOfOthers(all, named);
         }
         else if (args.Is(1, "APPLY"u8) && args.Count >= FirstCommandAt && Numbers.TryParse(args.Span(4), out long batch)
             && args[5].Length <= MaxTextBytes)
         {
             error = CheckOwner(args.Text(3)) ?? (batch > state.Batch + 1 ? "ERR the shard lacks an earlier batch of the import" : null);
+            keys.HoldsDates = named is not null;
             if (error is null && batch > state.Batch)
                 (error, next) = (Apply(context, args, keys), state with { Batch = batch, Note = args.Text(5) });
+            keys.HoldsDates = false;
         }
         else if (args.Is(1, "FINISH"u8) && args.Count == 3)
         {
@@ -99,8 +136,14 @@ public static class Imports
         }
         else if (args.Is(1, "END"u8) && args.Count <= 4)
         {
-            if (args.Count == 4 && state.Exists) error = CheckOwner(args.Text(3));
-            foreach (int slot in keys.SlotsWithImportState()) keys.Remove(States.In(slot)); // a moved slot may have brought a second one
+            bool isRunning = state is { Exists: true, HasStopped: false };
+            if (args.Count == 4 && isRunning) error = CheckOwner(args.Text(3));
+            if (named is null) RemoveStates();
+            else if (isRunning) next = state with { Owner = ImportState.Nobody };
+        }
+        else if (args.Is(1, "FORGET"u8) && args.Count == 3 && named is not null)
+        {
+            if (state.HasStopped) RemoveStates();
         }
         else if (!args.Is(1, "STATE"u8) || args.Count != 3)
         {
@@ -113,13 +156,27 @@ public static class Imports
             return;
         }
 
-        if (next != state) keys.Put(key, next.Encode(), Expiry.Never);
+        if (next != state)
+        {
+            if (own.Count == 0) own.Add(new(slot, named is null ? States.In(slot) : UnfinishedImports.StateKeyOf(named, slot), named));
+            own.ForEach(one => keys.Put(one.StateKey, next.Encode(), Expiry.Never)); // a moved slot may have brought a second state
+        }
+
         context.Reply.Array(2);
         context.Reply.Bulk(next.Encode());
         context.Reply.Bulk(args.Is(1, "STATE"u8) ? keys.ServedSlots().ToString() : "");
 
-        RespError? CheckOwner(string expected) => state.Owner == expected ? null : state.Exists ? TakenOver : Ended;
+        RespError? CheckOwner(string expected) =>
+            state.HasStopped ? Ended : state.Owner == expected ? null : state.Exists ? TakenOver : Ended;
+
+        void RemoveStates() => own.ForEach(one => keys.Remove(one.StateKey));
     }
+
+    /// <summary>Returns the error if a new import cannot run beside the unfinished ones; else null.</summary>
+    private static string? ErrorOfOthers(List<UnfinishedImport> others, ImportedKeys? named) =>
+        others.Exists(one => named is null || one.Keys?.Overlaps(named) is not false) ? "ERR another import of these keys is unfinished"
+        : others.Count >= MaxImports ? $"ERR {MaxImports} imports are unfinished. End one with gache import --finish or --abort"
+        : null;
 
     /// <summary>Runs the commands of a batch. Each is its database, its length, and its arguments. Returns the first error.</summary>
     private static string? Apply(CommandContext context, in RespArgs args, AppliedKeys keys)
@@ -155,8 +212,14 @@ public static class Imports
 /// <param name="Note">The owner's text from its last batch. The shard does not read it.</param>
 public sealed record ImportState(string Owner, long Batch, long FinishRequest, string Note)
 {
+    /// <summary>The owner of an import that has stopped. It is short, so that a full shard accepts the change.</summary>
+    internal const string Nobody = "-";
+
     /// <summary>True if an import is unfinished.</summary>
     public bool Exists => Owner.Length > 0;
+
+    /// <summary>True if the import takes no more changes, but some of its dates may still be held.</summary>
+    public bool HasStopped => Owner == Nobody;
 
     /// <summary>Reads the bytes of <see cref="Encode"/>. Other bytes stand for no import.</summary>
     public static ImportState Parse(ReadOnlySpan<byte> value) =>

@@ -38,7 +38,7 @@ internal sealed class StatusSource(
 
     private static readonly Alarm ImportUnfinished = new(
         AlarmCode.ImportUnfinished,
-        "an import is unfinished: keys may be missing, and key expiry is suspended. Run gache import --finish, or gache import --abort");
+        "an import is unfinished: its keys may be missing, and do not expire. Run gache import --finish, or gache import --abort");
 
     private static readonly Alarm DiskFull = new(AlarmCode.DiskFull, Refusals.DiskFull.Detail);
 
@@ -295,7 +295,7 @@ internal sealed class StatusSource(
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
         if (store.Indexes?.Failure is { } index) yield return new Alarm(AlarmCode.IndexFailed, index);
         if (indexSpace.Alarm is { } ofIndexes && !shard.IsMemoryFull) yield return ofIndexes;
-        if (store.HasImportState) yield return ImportUnfinished;
+        if (store.Imports.All.Count > 0) yield return ImportUnfinished;
         if (DescribeMemory(figures.Bytes, shard) is { } memory)
         {
             string text = backlog.Applications.Length > 0 ? $"{memory.Text}. {backlog.Applications}" : memory.Text;

@@ -4,6 +4,7 @@ using Gache.Store.Changes;
 using Gache.Store.Commands;
 using Gache.Store.Idempotency;
 using Gache.Store.Items;
+using Gache.Store.Migration;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 
@@ -49,8 +50,8 @@ public sealed partial class KeyValueStore
     /// <summary>The time of scripts.</summary>
     public ScriptClock ScriptClock { get; } = new();
 
-    /// <summary>True while an import is unfinished. A leader lets no date pass meanwhile. Apply does not depend on it.</summary>
-    public bool HasImportState => table.Reserved.KeysOf(ReservedCounts.ImportStates) > 0;
+    /// <inheritdoc cref="UnfinishedImports"/>
+    public UnfinishedImports Imports => table.Reserved.Imports;
 
     /// <summary>True if a key or a field expires at a date.</summary>
     public bool HasDates => table.Dues.Has(DueKind.Date);
@@ -110,7 +111,9 @@ public sealed partial class KeyValueStore
     {
         ulong present = PassedIn(slot, now).LastOf(DueKinds.Of(dueAt));
         if (dueAt <= present) return 0;
-        return dueAt - (Dates.Is(dueAt) ? Math.Min(Dates.Encode(now.RealDate), dueAt - 1) : present);
+        if (!Dates.Is(dueAt)) return dueAt - present;
+        ulong date = Dates.DecodeGiven(dueAt);
+        return date > now.RealDate ? date - now.RealDate : 1; // an import holds it
     }
 
     /// <summary>Returns a slot's time at a moment, in milliseconds.</summary>

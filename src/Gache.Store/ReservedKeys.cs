@@ -21,8 +21,11 @@ public static class ReservedKeys
     /// <summary>Stands before the topic of a message, where a change has its key. The store keeps no record for a message.</summary>
     public static ReadOnlySpan<byte> Messages => "\0gache/@"u8;
 
-    /// <summary>The beginning of the key that marks an unfinished import. The rest of the key chooses its slot.</summary>
+    /// <summary>The beginning of the state of an import that holds all keys. The rest of the key chooses its slot.</summary>
     public static ReadOnlySpan<byte> Import => "\0gache/import/"u8;
+
+    /// <summary>The beginning of the state of an import that has named its keys. A hash tag and that name follow.</summary>
+    public static ReadOnlySpan<byte> NamedImport => "\0gache/imports/"u8;
 
     /// <summary>The beginning of the key that marks the flushed keys of its slot. The rest of the key chooses that slot.</summary>
     public static ReadOnlySpan<byte> Flush => "\0gache/flush/"u8;

@@ -1,6 +1,6 @@
-using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Store;
+using Gache.Store.Migration;
 using Gache.Transfer.Files;
 using Gache.Transfer.Follow;
 using Gache.Transfer.Indexes;
@@ -96,8 +96,6 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         using RespSession source = RespSession.Open(from, clock);
         using RespSession target = RespSession.Open(to, clock);
         WarnOfNewJson(source, target);
-        if (target.HidesApplications)
-            report.Warn("until the import is finished, gache also suspends eviction and expiry dates for its applications");
         try
         {
             using var run = new FollowRun(from, source, target, selection, LimitsOf(target), mayRemove: confirm is not null, report, clock);
@@ -240,9 +238,10 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     /// <summary>If an unfinished import went on after a copy of its source, it would apply changes that the keys have already.</summary>
     private void RefuseDuringFollow(RespSession source, RespSession target)
     {
-        if (target.Run(new RespCommand(null, "IMPORT", "STATE", 0)).Items is not [var stored, _]) return;
-        var state = ImportState.Parse(stored.Bytes);
-        if (state.Exists && (report.IsMirror || ImportNote.Parse(state.Note)?.Source == source.Name))
+        if (target.Run(new RespCommand(null, "IMPORT", "STATE", 0)).Error is not null) return; // an application, or too few permissions
+        var own = new ImportedKeys(selection.Database, selection.Prefix);
+        List<List<TargetShard>> imports = TargetShard.FindImports(target, out _);
+        if (imports.Exists(one => one[0].Keys?.Overlaps(own) is not false && (report.IsMirror || ImportNote.SourceOf(one) == source.Name)))
             throw new TransferException("an import with --follow is unfinished. Run gache import --finish or gache import --abort first");
     }
 

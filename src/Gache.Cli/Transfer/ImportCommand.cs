@@ -14,7 +14,6 @@ using Gache.Replication.Overflow;
 using Gache.Server.Hosting;
 using Gache.Transfer;
 using Gache.Transfer.Files;
-using Gache.Transfer.Follow;
 using Gache.Transfer.Model;
 using Gache.Transfer.Resp;
 
@@ -97,8 +96,7 @@ internal static class ImportCommand
                 : url is not null && parse.GetValue(downtime) is true ? KeyFile.DowntimeNeedsBackup
                 : null;
             if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
-            if (finishes) return options.RunAsync(parse, terminal, clock, gache => ImportEnd.Finish(gache, clock));
-            if (aborts) return options.RunAsync(parse, terminal, clock, ImportEnd.Abort);
+            if (finishes || aborts) return options.EndImportAsync(parse, terminal, clock, finishes);
             Action<string>? confirm = parse.GetValue(live.Mirror) ? question => live.Confirm(parse, terminal, question) : null;
             return options.RunAsync(parse, terminal, clock, url, writesFile: false, (run, gache, redis) =>
             {

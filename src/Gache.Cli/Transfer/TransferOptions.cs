@@ -4,7 +4,9 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Cli.Values;
 using Gache.Primitives;
+using Gache.Store.Migration;
 using Gache.Transfer;
+using Gache.Transfer.Follow;
 using Gache.Transfer.Model;
 using Gache.Transfer.Resp;
 
@@ -113,8 +115,8 @@ internal sealed class TransferOptions
         }
     }
 
-    /// <summary>Runs work that needs only gache, writes the sentence that it returns, and returns the exit code.</summary>
-    public async Task<int> RunAsync(ParseResult parse, Terminal terminal, TimeProvider clock, Func<RespSession, string> work)
+    /// <summary>Finishes or aborts an <c>import --follow</c>, and returns the exit code.</summary>
+    public async Task<int> EndImportAsync(ParseResult parse, Terminal terminal, TimeProvider clock, bool finishes)
     {
         if (cluster.Read(parse, out ClusterTarget target) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
         try
@@ -131,7 +133,10 @@ internal sealed class TransferOptions
         void Run()
         {
             using RespSession gache = RespSession.Open(RespEndpoint.OfGache(target.Addresses, target.Login), clock);
-            terminal.Output.WriteLine(Printable.Line(work(gache)));
+            (int? number, string? start) = (parse.GetValue(database), parse.GetValue(prefix));
+            ImportedKeys? chosen = number is null && start is null ? null : new(number, Encoding.UTF8.GetBytes(start ?? ""));
+            var end = new ImportEnd(gache, chosen, clock, terminal.Errors.WriteLine);
+            terminal.Output.WriteLine(Printable.Line(finishes ? end.Finish() : end.Abort()));
         }
     }
 

@@ -15,7 +15,7 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     /// <summary>So much of a stop counts. Holders of locks cannot renew them during the rest.</summary>
     private const ulong CountedStopMilliseconds = 500;
 
-    /// <summary>The date while an import is unfinished. Only its source decides then which keys have expired.</summary>
+    /// <summary>The date while an import holds all keys. Only its source decides then which keys have expired.</summary>
     private const ulong HeldDate = 1;
 
     private readonly ExpectedTime expected = new(time);
@@ -67,7 +67,7 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     {
         DateTimeOffset date = time.GetUtcNow();
         var now = new Moment(storeTime, (ulong)Math.Max(1, date.ToUnixTimeMilliseconds())) { Microsecond = date.Microsecond };
-        return store.HasImportState ? now with { Date = HeldDate, RealDate = now.Date } : now;
+        return store.Imports.HoldAllKeys ? now with { Date = HeldDate, RealDate = now.Date } : now;
     }
 
     /// <summary>Returns the time that a leader has reported, with the date of this machine if the leader's is held.</summary>

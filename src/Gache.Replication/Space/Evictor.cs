@@ -21,6 +21,7 @@ internal sealed class Evictor
     private readonly Caches cold;
     private readonly long plannedBytes; // the limit for which the table of reads was made
     private ApplicationTable followed = ApplicationTable.None;
+    private long followedImports; // their version
     private bool wasForQuota; // the last search
     private (ulong Term, ulong Index) lastEntry;
     private long emptySearchTick = -1;
@@ -56,8 +57,7 @@ internal sealed class Evictor
     /// <summary>True if eviction can free more than a trickle of new keys: a twentieth of the limit.</summary>
     public bool HasReserve => WillFreeMemory && cold.LeftBytes >= space.MemoryBoundBytes / 20;
 
-    /// <summary>An import would apply later changes to an evicted key, and leave a part of it.</summary>
-    private bool CanEvict => state.NoWrites is null && !store.HasImportState;
+    private bool CanEvict => state.NoWrites is null && !store.Imports.HoldAllKeys;
 
     private bool HasQuotaWork => store.Applications.HasCaches && CanEvict && !IsPending && cold.IsAnyOverQuota;
 
@@ -94,8 +94,11 @@ internal sealed class Evictor
             state.Evictor = isNeeded ? new Evictor(state, space, rehearser, wanted) : null;
         }
 
-        if (state.Evictor is { } present && present.followed != state.Store.Applications)
-            present.cold.Follow(present.followed = state.Store.Applications);
+        if (state.Evictor is not { } present) return;
+        if (present.followed != state.Store.Applications) present.cold.Follow(present.followed = state.Store.Applications);
+        if (present.followedImports == state.Store.Imports.Version) return;
+        present.followedImports = state.Store.Imports.Version;
+        present.cold.StateReplaced(); // the keys of an import that has ended may go
     }
 
     /// <summary>Returns true if writes must wait for memory that will be freed. They would be refused otherwise.</summary>

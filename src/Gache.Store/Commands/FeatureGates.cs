@@ -16,6 +16,9 @@ public static class FeatureGates
     /// <summary>A node tells another how many keys it has evicted. A peer without this does not know the question.</summary>
     public const uint CountsEvictions = 11;
 
+    /// <summary>An import names its keys, and holds only their dates and their eviction.</summary>
+    public const uint NamedImports = 11;
+
     /// <summary>A leader raises old data by itself. A peer without this may run a shard below the oldest level.</summary>
     public const uint RaisesOldData = 11;
 

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Items;
 using Gache.Store.Links;
+using Gache.Store.Migration;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -50,10 +51,13 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private (long Work, long Bytes) coldBefore; // the reads from disk before the series
 
     /// <inheritdoc/>
-    public override ulong Date => ShowsHeldDate ? Now.Date : Now.RealDate;
+    public override ulong Date => ShowsHeldDate ? Shown.Date : Now.RealDate;
 
     /// <summary>True while an import replays a command. No date of expiry has passed for that command.</summary>
     public bool ShowsHeldDate { get; set; }
+
+    /// <summary>True if the dates that the present command sets do not pass until <see cref="HeldDates"/> releases them.</summary>
+    public bool HoldsDates { get; set; }
 
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
     public virtual bool IsFull => work >= MaxWork || meter.IsFull || store.ColdWork - coldBefore.Work >= KeyValueStore.MaxPackingWork;
@@ -94,7 +98,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The moment at which all commands run.</summary>
     public Moment Now { get; private protected set; }
 
-    private Moment Shown => ShowsHeldDate ? Now with { RealDate = 0 } : Now;
+    private Moment Shown => ShowsHeldDate ? new Moment(Now.StoreTime, HoldsDates ? 1 : Now.Date) : Now;
 
     /// <summary>Begins a series of commands.</summary>
     public virtual void Begin(Moment now)
@@ -116,7 +120,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void BeginCommand(int slot, SlotSet? outdated)
     {
         (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
-        linking = null;
+        (linking, HoldsDates) = (null, false);
         maxWork = !IsLong ? MaxCommandWork : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
     }
@@ -258,13 +262,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return Enumerable.Range(first, last - first + 1).Any(database => store.Table.Flushed.KeysOf(database) > 0);
     }
 
-    /// <summary>Lists the served slots that have the state of an unfinished import.</summary>
-    public IEnumerable<int> SlotsWithImportState()
+    /// <summary>Lists the unfinished imports whose states are in served slots, in the order of these slots.</summary>
+    public List<UnfinishedImport> FindImports()
     {
-        Spend(Slot.Count * WorkOfSlotFlag);
         Reach(0, Slot.Count - 1);
-        return Enumerable.Range(0, Slot.Count).Where(slot => store.Table.Reserved.KeysOf(ReservedCounts.ImportStates, slot) > 0)
-            .Where(IsServed);
+        return [.. store.Imports.All.Where(one => IsServed(one.Slot)).OrderBy(static one => one.Slot)];
     }
 
     /// <summary>Counts the reply of a command that has ended, as work of the series.</summary>

@@ -224,7 +224,7 @@ public readonly record struct Expiry(ExpiryKind Kind, ulong Milliseconds = 0)
 
     /// <summary>Returns a record's expiry time as a date, or as a time to live of the same kind with the milliseconds left.</summary>
     internal static Expiry Of(ulong due, ulong left) => Dates.Is(due)
-        ? new Expiry(ExpiryKind.AtDate, Dates.Decode(due))
+        ? new Expiry(ExpiryKind.AtDate, Dates.DecodeGiven(due))
         : new Expiry(ExpiryKind.After, Math.Max(1, left)) { Pauses = DueKinds.Of(due) == DueKind.Pausing };
 
     /// <summary>Returns the milliseconds from a date until this expiry: 0 if it has passed, null if it names no time.</summary>

@@ -311,7 +311,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         ExpiryKind.Keep => TryFind(slot, key, out BlockRecord present) ? present.Due : 0,
         ExpiryKind.After =>
             Store.DueAfter(slot, expiry.Milliseconds, runs: !expiry.Pauses && Store.FeatureLevel >= FeatureGates.RunningTtls, Now),
-        ExpiryKind.AtDate => Dates.Encode(expiry.Milliseconds),
+        ExpiryKind.AtDate => HoldsDates ? Dates.EncodeHeld(expiry.Milliseconds) : Dates.Encode(expiry.Milliseconds),
         _ => 0,
     };
 

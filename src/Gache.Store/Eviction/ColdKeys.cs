@@ -96,7 +96,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     /// <inheritdoc/>
     public void KeyTouched(int slot, ReadOnlySpan<byte> key)
     {
-        if (hasLapMetKeys || !keys.Contains(key)) return;
+        if (hasLapMetKeys || !keys.Contains(key) || store.Imports.Contain(key)) return;
 
         // This only reads the tree, which has the new record already. A key that cannot go must not make writes wait for a lap.
         if (keys.NeedExpiry && !(store.Table.Blocks.TryFind(slot, key, out BlockRecord record) && record.Expires)) return;
@@ -140,8 +140,9 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
         hand = next >= 0 ? (hand.Slot, next, []) : (hand.Slot + 1, Math.Max(0, Array.IndexOf(isEmpty, false)), []);
     }
 
-    private bool MayGo(BlockRecord record) =>
-        (!keys.NeedExpiry || (record.Expires && keys.Contains(record.Key))) && !store.Table.Flushed.Contains(hand.Slot, record);
+    /// <summary>An import would apply later changes to an evicted key, and leave a part of it.</summary>
+    private bool MayGo(BlockRecord record) => (!keys.NeedExpiry || (record.Expires && keys.Contains(record.Key)))
+        && !store.Table.Flushed.Contains(hand.Slot, record) && !store.Imports.Contain(record.Key);
 
     /// <summary>Returns the revision of a key's last use in the upper half. The lower half orders keys that arrived together.</summary>
     /// <remarks>The revisions of a moved key are those of another shard, and its reads there are unknown. So its arrival counts.</remarks>

@@ -1,3 +1,5 @@
+using Gache.Store.Migration;
+
 namespace Gache.Store.Slots;
 
 /// <summary>Counts the reserved keys, and among them those of each database. Database 0 has all other keys.</summary>
@@ -10,13 +12,13 @@ internal sealed class ReservedCounts
     /// <summary>The row of the reserved keys that belong to no database.</summary>
     public const int Internal = Databases.None;
 
-    /// <summary>The row of the states of unfinished imports.</summary>
-    public const int ImportStates = Internal - 1;
-
     /// <summary>The row of the catalog of search indexes, and of its copies.</summary>
-    public const int Catalogs = ImportStates - 1;
+    public const int Catalogs = Internal - 1;
 
     private readonly Dictionary<int, Row> rows = []; // only those that have had a key
+
+    /// <inheritdoc cref="UnfinishedImports"/>
+    public UnfinishedImports Imports { get; } = new();
 
     /// <summary>Returns the number of keys in a row.</summary>
     public long KeysOf(int row) => rows.GetValueOrDefault(row)?.Keys ?? 0;
@@ -32,8 +34,8 @@ internal sealed class ReservedCounts
     {
         RowOf(All).Count(slot, change);
         RowOf(Databases.Of(key)).Count(slot, change);
-        if (key.StartsWith(ReservedKeys.Import)) RowOf(ImportStates).Count(slot, change);
-        else if (key.StartsWith(ReservedKeys.Indexes)) RowOf(Catalogs).Count(slot, change);
+        if (key.StartsWith(ReservedKeys.Indexes)) RowOf(Catalogs).Count(slot, change);
+        else Imports.Count(slot, key, change);
     }
 
     /// <summary>Counts a reserved key that got (1) or lost (-1) its expiry.</summary>
@@ -44,7 +46,11 @@ internal sealed class ReservedCounts
     }
 
     /// <summary>Forgets all keys.</summary>
-    public void Clear() => rows.Clear();
+    public void Clear()
+    {
+        rows.Clear();
+        Imports.Clear();
+    }
 
     private Row RowOf(int row) => rows.TryGetValue(row, out Row? known) ? known : rows[row] = new Row();
 

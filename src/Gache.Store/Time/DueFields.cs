@@ -91,6 +91,15 @@ internal sealed class DueFields(NativeLedger ledger)
         }
     }
 
+    /// <summary>Finds a field of a hash whose date an import holds, and writes the key of its item into a buffer.</summary>
+    public bool TryFindHeld(int tree, ulong id, Span<byte> buffer, out Span<byte> key, out ulong due)
+    {
+        long rank = RankOf(tree, id, Dates.FirstHeld);
+        due = rank < RankOf(tree, id + 1, 0) ? DueAt(tree, rank) : 0;
+        key = Dates.IsHeld(due) ? KeyAt(tree, rank, buffer) : default;
+        return Dates.IsHeld(due);
+    }
+
     /// <summary>Writes the key of the item that has a rank here, and returns the written part of the buffer.</summary>
     public Span<byte> KeyAt(int tree, long rank, Span<byte> buffer)
     {

@@ -8,7 +8,7 @@ public readonly record struct Moment(ulong StoreTime, ulong Date = 0)
     /// <summary>The microsecond within the date's millisecond, 0 to 999.</summary>
     public int Microsecond { get; init; }
 
-    /// <summary>The date of the machine. It is later than <see cref="Date"/> only while an import holds that back.</summary>
+    /// <summary>The date of the machine. It is later than <see cref="Date"/> only while an import holds all dates.</summary>
     public ulong RealDate { get => Math.Max(field, Date); init; }
 
     /// <summary>A moment that never comes.</summary>

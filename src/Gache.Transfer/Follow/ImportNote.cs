@@ -42,6 +42,10 @@ internal sealed record ImportNote(string Source, string Selection, string Layout
     /// <summary>Returns a short name for a text.</summary>
     public static string DigestOf(string text) => Convert.ToHexString(XxHash3.Hash(Encoding.UTF8.GetBytes(text)));
 
+    /// <summary>Returns the address of an import's source, given its shards.</summary>
+    public static string SourceOf(List<TargetShard> shards) =>
+        shards.Select(static shard => Parse(shard.State.Note)).FirstOrDefault(static note => note is not null)?.Source ?? "another server";
+
     /// <summary>Reads the text of <see cref="Encode"/>. Returns null for any other.</summary>
     public static ImportNote? Parse(string text)
     {

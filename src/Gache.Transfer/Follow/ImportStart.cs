@@ -1,3 +1,4 @@
+using Gache.Store.Migration;
 using Gache.Transfer.Model;
 using Gache.Transfer.Resp;
 using Gache.Transfer.Servers;
@@ -41,17 +42,11 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
     /// <param name="mayRemove">True if a new import may remove the keys that gache has.</param>
     public List<TargetShard> TakeOver(List<SourcePrimary> primaries, bool mayRemove)
     {
-        List<TargetShard> shards = TargetShard.FindAll(target);
+        List<TargetShard> shards = FindShards();
         string keys = ImportNote.DigestOf($"{selection.Database} {Convert.ToHexString(selection.Prefix)}");
         string layout = TargetShard.LayoutOf(shards), owner = Guid.NewGuid().ToString("N");
         List<ImportNote> notes = [.. shards.Select(static shard => ImportNote.Parse(shard.State.Note)).OfType<ImportNote>()];
-        if (notes.Find(note => note.Selection != keys || !IsOfSource(note, primaries)) is { } other)
-        {
-            throw new TransferException(
-                $"another import from {other.Source} is unfinished. To resume that import, use the same address, --prefix and --db. "
-                + "To cancel it, use --abort");
-        }
-
+        if (notes.Exists(note => note.Selection != keys || !IsOfSource(note, primaries))) throw RefusalFor(shards);
         bool resumes = notes.Count == shards.Count && notes.TrueForAll(note => note.Layout == layout);
         bool hasKeys = resumes || new KeyScanner(target).Scan(selection).Any(static page => page.Names.Count > 0);
         if (hasKeys && !resumes && !mayRemove)
@@ -74,6 +69,29 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
         }
 
         return shards;
+    }
+
+    private static TransferException RefusalFor(List<TargetShard> other) => new(
+        $"another import from {ImportNote.SourceOf(other)} is unfinished. To resume that import, use the same address, --prefix and --db. "
+        + "To cancel it, use --abort");
+
+    /// <summary>Returns the shards with the state of this import. An import that has begun without naming its keys stays so.</summary>
+    private List<TargetShard> FindShards()
+    {
+        var own = new ImportedKeys(selection.Database, selection.Prefix);
+        List<List<TargetShard>> imports = TargetShard.FindImports(target, out bool knowsNames);
+        if (imports.Find(one => one[0].Keys?.Overlaps(own) is not false) is { } shards)
+        {
+            if (shards.Exists(static shard => shard.State.HasStopped))
+                throw new TransferException("an import of these keys has not ended completely. Run gache import --finish or --abort again");
+            return (shards[0].Keys ?? own).Name == own.Name ? shards : throw RefusalFor(shards);
+        }
+
+        if (!knowsNames)
+            report.Warn(
+                "this import suspends eviction and expiry dates in the whole cluster, which has an older feature level. "
+                + "To avoid that, abort it, and run gache cluster upgrade");
+        return TargetShard.FindAll(target, knowsNames ? own : null);
     }
 
     /// <summary>After a failover the source has another address, and remembers its earlier id.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Commands;
+using Gache.Store.Migration;
 using Gache.Store.Slots;
 using Gache.Transfer.Model;
 using Gache.Transfer.Resp;
@@ -28,14 +29,17 @@ internal sealed class TargetShard
     private readonly List<SourceCommand> batch = [];
     private long batchBytes;
 
-    private TargetShard(RespSession session, int slot)
+    private TargetShard(RespSession session, int slot, ImportedKeys? keys)
     {
-        (this.session, this.slot) = (session, slot);
+        (this.session, this.slot, Keys) = (session, slot, keys);
         (State, string served) = Ask("STATE");
         Slots = SlotSet.TryParse(served, out SlotSet slots) && slots.Contains(slot)
             ? slots
             : throw new TransferException($"{session.Name} does not report the slots of its shards");
     }
+
+    /// <summary>The keys of the import; null if it has not named them, and so holds all keys.</summary>
+    public ImportedKeys? Keys { get; }
 
     /// <summary>The slots that the shard served when it was found.</summary>
     public SlotSet Slots { get; }
@@ -55,14 +59,29 @@ internal sealed class TargetShard
     /// <summary>True if the next batch would change something.</summary>
     public bool HasChanges => batch.Count > 0 || Note.Encode() != State.Note;
 
-    /// <summary>Asks for all shards, in the order of their slots.</summary>
-    public static List<TargetShard> FindAll(RespSession session)
+    /// <summary>Asks for all shards with the state of one import, in the order of their slots.</summary>
+    public static List<TargetShard> FindAll(RespSession session, ImportedKeys? keys)
     {
         List<TargetShard> shards = [];
         for (SlotSet left = SlotSet.All; left.Count > 0; left = left.Except(shards[^1].Slots))
-            shards.Add(new TargetShard(session, left.Slots.First()));
+            shards.Add(new TargetShard(session, left.Slots.First(), keys));
 
         return shards;
+    }
+
+    /// <summary>Returns all shards for each unfinished import.</summary>
+    /// <param name="session">gache.</param>
+    /// <param name="knowsNames">False below <see cref="Store.Commands.FeatureGates.NamedImports"/>.</param>
+    public static List<List<TargetShard>> FindImports(RespSession session, out bool knowsNames)
+    {
+        List<TargetShard> unnamed = FindAll(session, keys: null);
+        List<RespValue> lists = unnamed.ConvertAll(static shard => shard.Send("LIST", []));
+        if (lists.ConvertAll(static list => list.Error).Find(static text => text is not (null or CommandErrors.Syntax)) is { } error)
+            throw new TransferException($"{session.Name} refuses: {error}");
+        knowsNames = lists.TrueForAll(static list => list.Error is null);
+        IEnumerable<string> names = lists.SelectMany(static list => list.Items).Select(static name => name.Text).Distinct();
+        List<List<TargetShard>> imports = [.. names.Select(ImportedKeys.Parse).OfType<ImportedKeys>().Select(one => FindAll(session, one))];
+        return [.. imports.Append(unnamed).Where(static shards => shards.Exists(static shard => shard.State.Exists))];
     }
 
     /// <summary>Returns a digest that changes when slots move.</summary>
@@ -96,8 +115,11 @@ internal sealed class TargetShard
     /// <summary>Asks the owner whether gache has all changes. Returns the number of the request.</summary>
     public long RequestFinish() => Ask("FINISH").State.FinishRequest;
 
-    /// <summary>Removes the state, if it has this owner. Null stands for any.</summary>
+    /// <summary>Stops the import, if it has this owner. Null stands for any. One without <see cref="Keys"/> loses its state.</summary>
     public void End(string? owner) => _ = owner is null ? Ask("END") : Ask("END", owner);
+
+    /// <summary>Removes the state of an import that has stopped.</summary>
+    public void Forget() => _ = Ask("FORGET");
 
     /// <summary>Returns false if the shard has refused the batch because of one command. The batch then has that given up.</summary>
     private bool TryCommit()
@@ -136,7 +158,8 @@ internal sealed class TargetShard
 
     private RespValue Send(string operation, ReadOnlySpan<RespArgument> rest)
     {
-        var command = new RespCommand(null, ["IMPORT", operation, slot, .. rest]);
+        string place = string.Create(CultureInfo.InvariantCulture, $"{slot}{(Keys is null ? "" : "/")}{Keys?.Name}");
+        var command = new RespCommand(null, ["IMPORT", operation, place, .. rest]);
         RespValue reply = session.Run(command);
         for (int i = 0; i < MaxRepeatsAfterLostLeader && RespErrors.KindOf(reply.Error) == ErrorKind.EndedLeader; i++)
             reply = session.Run(command);
@@ -158,5 +181,5 @@ internal sealed class TargetShard
     }
 }
 
-/// <summary>Says that <c>--finish</c> or <c>--abort</c> has removed the state of a shard.</summary>
+/// <summary>Says that <c>--finish</c> or <c>--abort</c> has stopped the import at a shard.</summary>
 internal sealed class ImportEndedException : Exception;

@@ -69,6 +69,39 @@ public sealed class FollowTests
     }
 
     [Fact]
+    public async Task Imports_of_different_keys_run_at_once_and_end_one_by_one()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
+        string at = $"127.0.0.1:{node.Node.EndPoint.Port}", writes = Encode("SET a 1 PXAT 1000", "SET b 1 PXAT 1000");
+        using ScriptedRedis first = Serve(), second = Serve();
+        Task<TransferResult> ofA = ImportAsync(at, "--from", $"127.0.0.1:{first.Port}", "--follow", "--prefix", "a");
+        Task<TransferResult> ofB = ImportAsync(at, "--from", $"127.0.0.1:{second.Port}", "--follow", "--prefix", "b");
+        await UntilAsync(ofA, async () => await client.AskLineAsync("EXISTS a") == ":1");
+        await UntilAsync(ofB, async () => await client.AskLineAsync("EXISTS b") == ":1");
+        TransferResult ofAll = await ImportAsync(at, "--from", $"127.0.0.1:{first.Port}", "--follow");
+        Assert.Contains("another import from", ofAll.Errors, StringComparison.Ordinal);
+        Assert.Contains("--prefix \"b\" for", (await ImportAsync(at, "--finish")).Errors, StringComparison.Ordinal);
+
+        Assert.Equal((0, 0), ((await ImportAsync(at, "--finish", "--prefix", "a")).ExitCode, (await ofA).ExitCode));
+        await UntilAsync(ofB, async () => await client.AskLineAsync("EXISTS a") == ":0");
+        Assert.Equal(":1", await client.AskLineAsync("EXISTS b"));
+        Assert.Equal((0, 0), ((await ImportAsync(at, "--finish")).ExitCode, (await ofB).ExitCode));
+
+        ScriptedRedis Serve() => new()
+        {
+            Status = () => $"master_replid:id master_repl_offset:{writes.Length}",
+            Replace = line => line.Split(' ') switch
+            {
+                ["REPLCONF", "ACK", _] => ScriptedRedis.Silence,
+                ["REPLCONF", ..] => "+OK",
+                ["PSYNC", ..] => Snapshot + writes[..^2],
+                _ => null,
+            },
+        };
+    }
+
+    [Fact]
     public async Task A_comparison_of_SET_and_a_payload_without_a_checksum_do_not_stop_an_import()
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
