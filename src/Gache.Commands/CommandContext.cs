@@ -177,7 +177,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     {
         Collection? opened = Keys.Open(key, kind);
         StoredKey found = opened is null ? Keys.Find(key) : default;
-        packed = found.Exists ? Unpack(found) : default;
+        packed = found is { Exists: true, Head: null } ? Unpack(found.Value) : default;
         items = opened is { Exists: true } ? opened : null;
         return !found.Exists || packed.Kind == kind;
     }
@@ -198,10 +198,10 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         return size;
     }
 
-    /// <summary>Opens the value of a key as a hash or a list.</summary>
-    internal PackedValue Unpack(StoredKey key) => Unpack(key.Value);
+    /// <summary>Returns true if a string with these bytes would become a hash or a list. Only an old feature level does that.</summary>
+    internal bool WouldChangeType(ReadOnlySpan<byte> value) => !stored.HasOpaqueStrings && Unpack(value).Kind != ValueKind.String;
 
-    /// <inheritdoc cref="Unpack(StoredKey)"/>
+    /// <summary>Opens the value of a key without a head as a hash or a list.</summary>
     internal PackedValue Unpack(ReadOnlySpan<byte> value)
     {
         var items = new PackedValue(value);

@@ -59,7 +59,11 @@ public sealed partial class KeyValueStore
             var change = new KeyChange(KeyChangeKind.Put, slot, key, value: default, Revision) { CopiedList = copy };
             foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
         }
-        else Tell(KeyChangeKind.Put, slot, key, DocumentRecord.TextOf(value), SizeOf(slot, head));
+        else
+        {
+            ReadOnlySpan<byte> content = head.Size.IsString ? StringRecord.BytesOf(value) : DocumentRecord.TextOf(value);
+            Tell(KeyChangeKind.Put, slot, key, content, SizeOf(slot, head));
+        }
     }
 
     /// <summary>Items do not name their key, and change before their head. In a group, that head may be in a later entry.</summary>

@@ -41,11 +41,11 @@ public sealed partial class KeyValueStore
     public byte[]? Pack(int slot, in ValueRef value, int maxBytes)
     {
         CollectionHead head = value.Head!.Value;
-        if (head.Kind == ValueKind.Json)
+        if (!head.HasItems)
         {
             if (head.Count > maxBytes) return null;
             PackingWork += head.Count / PackedBytesOfWork;
-            return value.Document.ToArray();
+            return (head.Size.IsString ? value.Bytes : value.Document).ToArray();
         }
 
         if (head.IsCompact)

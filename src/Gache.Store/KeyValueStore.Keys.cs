@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Commands;
+using Gache.Store.Items;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
@@ -9,6 +10,9 @@ namespace Gache.Store;
 /// <summary>Commands on one key.</summary>
 public sealed partial class KeyValueStore
 {
+    /// <summary>Returns true if a string with these bytes is stored as a <see cref="StringRecord"/>.</summary>
+    internal bool NeedsStringRecord(ReadOnlySpan<byte> value) => PackedValue.HasMagic(value) && FeatureLevel >= DataLevels.OpaqueStrings;
+
     private ApplyResult ApplyToKey(in CommandView view)
     {
         int slot = Slot.Of(view.Key);
@@ -100,11 +104,17 @@ public sealed partial class KeyValueStore
     private ApplyResult Write(int slot, in CommandView view, ulong newDue = 0, bool setsTtl = false, bool notifies = true)
     {
         bool existed;
+        CollectionSize? size = null;
         DropItemsOf(slot, view.Key);
         if (view.Kind == CommandKind.Delete)
         {
             existed = table.Remove(slot, view.Key);
             if (existed) Revision++; // a delete of a missing key takes no revision, so a retry changes nothing
+        }
+        else if (NeedsStringRecord(view.Value))
+        {
+            existed = table.SetStringRecord(slot, view.Key, ++Revision, view.Value, newDue);
+            size = new(ValueKind.String, view.Value.Length);
         }
         else
         {
@@ -112,7 +122,7 @@ public sealed partial class KeyValueStore
         }
 
         NoteChange(slot, view.Key);
-        if (view.Kind != CommandKind.Delete) Tell(KeyChangeKind.Put, slot, view.Key, view.Value);
+        if (view.Kind != CommandKind.Delete) Tell(KeyChangeKind.Put, slot, view.Key, view.Value, size);
         else if (existed) Tell(KeyChangeKind.Delete, slot, view.Key);
         ulong revision = Revision;
         if (Events != KeyEvents.None && notifies)

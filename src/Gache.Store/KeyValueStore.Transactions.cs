@@ -151,16 +151,20 @@ public sealed partial class KeyValueStore
             var head = CollectionHead.Parse(present.Value);
             if (!head.Size.HasPackedForm) return CollectionSize.Bytes;
             byte[]? bytes = (packed ??= new byte[branch.Length][])[i] = Pack(branch[i].Slot, new ValueRef(present, ledger), (int)free);
-            return (head.Size.IsString ? 0 : CollectionSize.Bytes) + (bytes?.Length ?? TxnCommand.MaxAnswerBytes);
+            if (bytes is null) return TxnCommand.MaxAnswerBytes; // the answer is too large then
+            return head.Size.IsString ? AnswerLengthOf(bytes) : CollectionSize.Bytes + bytes.Length;
         }
 
         return branch[before].Kind switch
         {
-            TxnOperationKind.Set => branch[before].ValueLength,
+            TxnOperationKind.Set => AnswerLengthOf(txn.ValueOf(branch[before])),
             TxnOperationKind.Add => DecimalText.Format(sums[before], stackalloc byte[DecimalText.MaxBytes]).Length,
             _ => 0,
         };
     }
+
+    /// <summary>Returns the length of a string in an answer. The answer names its type if its bytes suggest another one.</summary>
+    private int AnswerLengthOf(ReadOnlySpan<byte> value) => value.Length + (NeedsStringRecord(value) ? CollectionSize.Bytes : 0);
 
     private ApplyResult CarryOut(in TxnView txn, TxnOperationAt[] branch, bool succeeded, byte[]?[]? packed)
     {
@@ -177,10 +181,15 @@ public sealed partial class KeyValueStore
         int slot = one.Slot;
         ReadOnlySpan<byte> key = txn.KeyOf(one);
         bool exists = table.Blocks.TryFind(slot, key, out BlockRecord present);
-        if (one.Kind == TxnOperationKind.Get && exists && present.IsHead && !CollectionHead.Parse(present.Value).Size.IsString)
+        if (one.Kind == TxnOperationKind.Get && exists && present.IsHead)
         {
-            TxnAnswer.WriteCollection(answer, present.Revision, packed, SizeOf(slot, CollectionHead.Parse(present.Value)));
-            return;
+            var head = CollectionHead.Parse(present.Value);
+            ReadOnlySpan<byte> value = packed ?? StringRecord.BytesOf(present.Value); // an earlier operation may have set that string
+            if (!head.Size.IsString || NeedsStringRecord(value))
+            {
+                TxnAnswer.WriteCollection(answer, present.Revision, value, SizeOf(slot, head));
+                return;
+            }
         }
 
         if (one.Kind == TxnOperationKind.Get)

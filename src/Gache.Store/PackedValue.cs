@@ -8,6 +8,7 @@ namespace Gache.Store;
 /// <remarks>
 /// Format: eight bytes with which no text begins, the kind (1 byte), then for each item its length (4, little-endian) and its bytes.
 /// A hash has each field before its value. A value in any other form is a string.
+/// A string that begins with these eight bytes is no ordinary value, but a <see cref="Store.Items.StringRecord"/>.
 /// </remarks>
 public ref struct PackedValue
 {
@@ -66,7 +67,7 @@ public ref struct PackedValue
     public static bool Is(ReadOnlySpan<byte> value) => new PackedValue(value).Kind != ValueKind.String;
 
     /// <summary>Returns true if a value begins like a hash or a list. It does not check the items.</summary>
-    internal static bool HasMagic(ReadOnlySpan<byte> value) => value.StartsWith(Magic);
+    public static bool HasMagic(ReadOnlySpan<byte> value) => value.StartsWith(Magic);
 
     /// <summary>Returns true if a value begins like a hash or a list after a part of it is overwritten.</summary>
     internal static bool MayResultFrom(ReadOnlySpan<byte> value, int offset, ReadOnlySpan<byte> part)

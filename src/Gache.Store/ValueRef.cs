@@ -37,11 +37,11 @@ public readonly ref struct ValueRef
     /// <summary>The time at which the key expires, in its slot's time, or 0 if it never does.</summary>
     internal ulong Due { get; }
 
-    /// <summary>The value's bytes: 0 to 14 MiB. They are empty for a collection. A cold value is read from disk.</summary>
+    /// <summary>The value's bytes: 0 to 14 MiB. They are empty for items and documents. A cold value is read from disk.</summary>
     public ReadOnlySpan<byte> Bytes => Value.Span;
 
     /// <summary>The same bytes, without a read from disk.</summary>
-    public StoredBytes Value => IsHead ? default : stored;
+    public StoredBytes Value => IsHead ? new(StringRecord.BytesOf(Stored)) : stored;
 
     /// <summary>True if the key holds a collection whose items are records of their own.</summary>
     public bool IsHead { get; }

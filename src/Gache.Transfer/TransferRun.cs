@@ -1,5 +1,6 @@
 using Gache.Node.Access;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Migration;
 using Gache.Transfer.Files;
 using Gache.Transfer.Follow;
@@ -226,6 +227,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
                 if (isJsonOff) TurnJsonOn?.Invoke();
                 return !isJsonOff || TurnJsonOn is not null;
             }),
+            HasOpaqueStrings = gache.FeatureLevel >= FeatureGates.OpaqueStrings,
         };
     }
 

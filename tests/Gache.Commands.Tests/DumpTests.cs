@@ -88,7 +88,8 @@ public sealed class DumpTests : IDisposable
     public void A_string_cannot_pose_as_a_collection()
     {
         byte kind = (byte)Store.ValueKind.List;
-        Assert.StartsWith(BadFormat, Restore(Hex($"00 0E FF6761636865FE01 {kind:X2} 01000000 61")).Reply, StringComparison.Ordinal);
+        Restore(Hex($"00 0E FF6761636865FE01 {kind:X2} 01000000 61"));
+        keys.Play("TYPE k => +string | STRLEN k => :14");
         Restore(Hex($"00 21 {kind:X2} 0100000000000000 0100000000000000 0100000000000000 2000000000000000")); // the bytes of a head
         keys.Play("TYPE k => +string | STRLEN k => :33");
     }

@@ -38,7 +38,7 @@ public sealed class HashTests
     public void A_conversion_keeps_the_first_of_two_equal_fields()
     {
         using var keys = new TestKeys();
-        keys.Ask("SET", "h", Pack(["a", "first", .. Pairs(200), "a", "second"]));
+        keys.StorePacked("h", Pack(["a", "first", .. Pairs(200), "a", "second"]));
         keys.Play("HGET h a => first | HSET h b 1 => :1 | HLEN h => :202 | HGET h a => first");
         Assert.StartsWith("*202 a f0 ", keys.Ask("HKEYS h"), StringComparison.Ordinal);
     }
@@ -47,7 +47,7 @@ public sealed class HashTests
     public void A_large_packed_hash_is_converted_and_read_by_long_commands()
     {
         using var keys = new TestKeys { MaxValueBytes = StoreLimits.MaxValueBytes };
-        keys.Ask("SET", "h", Pack(Pairs(100_000)));
+        keys.StorePacked("h", Pack(Pairs(100_000)));
         Assert.Equal(CommandEnd.TooMuchWork, keys.Run(RandomLines.ArgsOf("HSET", "h", "a", "1")).End);
         keys.IsLong = true;
         keys.Play($"HSET h a 1 => :1 | OBJECT ENCODING h => {Items}");
@@ -58,7 +58,7 @@ public sealed class HashTests
     public void A_full_node_removes_a_field_of_a_large_packed_hash()
     {
         using var keys = new TestKeys();
-        keys.Ask("SET", "h", Pack(Pairs(200)));
+        keys.StorePacked("h", Pack(Pairs(200)));
         keys.HasSpace = false;
         keys.Play($"HDEL h f0 => :1 | OBJECT ENCODING h => {Packed}");
     }
@@ -68,7 +68,7 @@ public sealed class HashTests
     {
         using var keys = new TestKeys { MaxValueBytes = StoreLimits.MaxValueBytes };
         string large = new('x', StoreLimits.MaxPackedBytes - 5_000);
-        keys.Ask("SET", "h", Pack(["large", large, .. Pairs(200)]));
+        keys.StorePacked("h", Pack(["large", large, .. Pairs(200)]));
         keys.HasSpace = false;
         keys.Play($"HDEL h f0 => :1 | OBJECT ENCODING h => {Packed} | HSCAN h 0 MATCH f7 => *2 0 *2 f7 7");
         Assert.StartsWith("-ERR this hash is one value", keys.Ask("HSET", "h", "b", new string('x', 5_000)), StringComparison.Ordinal);
@@ -93,11 +93,11 @@ public sealed class HashTests
 
     private static IEnumerable<string> Pairs(int count) => Names(count).SelectMany(static name => new[] { name, name[1..] });
 
-    private static string Pack(IEnumerable<string> items)
+    private static byte[] Pack(IEnumerable<string> items)
     {
         var packed = new ByteWriter();
         PackedValue.WriteHead(packed, ValueKind.Hash);
         foreach (string item in items) packed.WriteBlob(Encoding.Latin1.GetBytes(item));
-        return Encoding.Latin1.GetString(packed.Written);
+        return packed.Written.ToArray();
     }
 }

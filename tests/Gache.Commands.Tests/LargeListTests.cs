@@ -82,6 +82,6 @@ public sealed class LargeListTests : IDisposable
         PackedValue.WriteHead(packed, ValueKind.List);
         byte[] element = [.. Enumerable.Repeat((byte)'x', elementBytes)];
         for (int i = 0; i < count; i++) packed.WriteBlob(element);
-        Assert.Equal((CommandEnd.Done, "+OK\r\n"), keys.Run(RespArgs.Of("SET"u8.ToArray(), "k"u8.ToArray(), packed.WrittenMemory)));
+        keys.StorePacked("k", packed.Written);
     }
 }

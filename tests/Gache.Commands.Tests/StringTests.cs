@@ -1,3 +1,5 @@
+using System.Text;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Xunit;
 
@@ -103,11 +105,16 @@ public sealed class StringTests : IDisposable
     [InlineData("BITOP OR k k one")]
     public void A_change_of_some_bytes_does_not_turn_a_string_into_a_list(string line)
     {
+        using var old = new TestKeys(FeatureGates.OpaqueStrings - 1);
         string almost = "\u00FE" + PackedList[1..];
-        keys.Ask("MSET", "k", almost, "one", "\u0001", "list", PackedList);
-        Assert.Equal("+list", keys.Ask("TYPE list"));
-        Assert.StartsWith("-ERR the new value would have the form", keys.Ask(line), StringComparison.Ordinal);
-        Assert.Equal(almost, keys.Ask("GET k"));
+        old.Ask("MSET", "k", almost, "one", "\u0001", "list", PackedList);
+        Assert.Equal("+list", old.Ask("TYPE list"));
+        Assert.StartsWith("-ERR the new value would have the form", old.Ask(line), StringComparison.Ordinal);
+        Assert.Equal(almost, old.Ask("GET k"));
+
+        old.Apply(FeatureLevels.Encode(FeatureGates.OpaqueStrings));
+        old.Ask(line);
+        old.Play($"GET k => {PackedList} | TYPE k => +string | LRANGE list 0 -1 => *1 a");
     }
 
     [Theory]
@@ -136,7 +143,8 @@ public sealed class StringTests : IDisposable
     public void Many_costly_commands_in_one_call_are_refused(string line)
     {
         string almost = PackedList[..9] + new string('\0', 400_001); // empty items, and one byte too many
-        keys.Ask("MSET", "large", new string('\0', 1 << 20), "text", new string('a', 2_000), "almost", almost);
+        keys.Ask("MSET", "large", new string('\0', 1 << 20), "text", new string('a', 2_000));
+        keys.StorePacked("almost", Encoding.Latin1.GetBytes(almost)); // as an earlier version stored it
         RespArgs args = RandomLines.ArgsOf(line.Split(' '));
         Assert.Equal(CommandEnd.Done, keys.Run(args).End);
         bool touchesOneItem = args.Is(0, "BITFIELD"u8);
@@ -179,8 +187,8 @@ public sealed class StringTests : IDisposable
     public void A_change_in_place_cannot_turn_a_string_into_a_list()
     {
         RespArgs zeros = RandomLines.ArgsOf("SET", "k", new string('\0', 9 + 8_000));
-        string replies = keys.Run(zeros, RandomLines.ArgsOf("SETRANGE", "k", "0", PackedList[..9])).Reply;
-        Assert.StartsWith("+OK\r\n-ERR the new value would have the form", replies, StringComparison.Ordinal);
+        keys.Run(zeros, RandomLines.ArgsOf("SETRANGE", "k", "0", PackedList[..9]));
+        keys.Play($"TYPE k => +string | GET k => {PackedList[..9]}{new string('\0', 8_000)}");
     }
 
     [Fact]

@@ -110,6 +110,17 @@ internal sealed class TestKeys : IDisposable
         return (end, Encoding.Latin1.GetString(reply.Written.Span));
     }
 
+    /// <summary>Stores a hash or a list of any size as one packed value, as earlier versions did.</summary>
+    public void StorePacked(string key, ReadOnlySpan<byte> packed)
+    {
+        var keys = new Rehearsal(Store, MaxEntryBytes) { IsLong = true };
+        keys.Begin(Now);
+        keys.BeginCommand(slot: 0, outdated: null);
+        keys.PutPacked(Encoding.Latin1.GetBytes(key), packed, Expiry.Never);
+        Assert.Equal(CommandEnd.Done, keys.EndCommand(out _));
+        foreach (byte[] entry in keys.End()) Apply(entry);
+    }
+
     /// <summary>Returns the decision about a plain write.</summary>
     public CommandEnd Decide(byte[] command) => WriteLimits.Decide(new PlainCost(Store).Of(command, WriteLimits), null);
 

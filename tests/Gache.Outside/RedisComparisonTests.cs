@@ -46,6 +46,34 @@ public sealed partial class RedisComparisonTests
     public Task The_options_of_RESTORE_are_answered_as_a_real_server_does() =>
         RedisComparison.RunAsync(seed: 1, NextOnDumps, static (_, reply) => reply);
 
+    [Fact]
+    public Task Strings_with_the_bytes_of_a_hash_or_a_list_are_answered_as_a_real_server_does() =>
+        RedisComparison.RunAsync(seed: 1, NextOnPackedBytes, static (_, reply) => reply);
+
+    /// <summary>Returns a command that builds the bytes of a packed hash or list, whole or in parts, or that meets such a key.</summary>
+    private static string[] NextOnPackedBytes(Random random)
+    {
+        const string Item = "\u0001\0\0\0a";
+        string key = Pick(Strings), head = $"\u00FFgache\u00FE\u0001{Pick("\u0001", "\u0002")}";
+        string items = Pick(Item, Item + Item, new string('\0', 4_000), new string('\0', 20_000));
+        string value = Pick(head + items, head + items, head, $"\u00FE{head[1..]}{items}");
+        return random.Next(14) switch
+        {
+            0 or 1 => [Pick("SET", "SETNX", "GETSET", "MSET"), key, value],
+            2 => ["APPEND", key, Pick(head, items)],
+            3 => ["SETRANGE", key, "0", Pick(head, value)],
+            4 => ["SETBIT", key, "7", Pick("0", "1")],
+            5 => ["BITOP", "OR", key, Pick(Strings)],
+            6 => ["EVAL", "redis.call('SET', KEYS[1], ARGV[1]) return redis.call('TYPE', KEYS[1])", "1", key, value],
+            7 => ["RENAME", key, Pick(Strings)],
+            8 => random.Next(2) == 0 ? ["COPY", key, Pick(Strings), "REPLACE"] : ["DEL", key],
+            9 => random.Next(2) == 0 ? ["HSET", key, "a", "b"] : ["RPUSH", key, "a"],
+            _ => [Pick("GET", "GET", "MGET", "TYPE", "STRLEN", "HGETALL", "LLEN", "GETDEL"), key],
+        };
+
+        string Pick(params string[] from) => from[random.Next(from.Length)];
+    }
+
     private static string[] NextOnDumps(Random random)
     {
         const string Set = "\u0002\u0001\u0006126043\u0006\u00007X9eAvbI";

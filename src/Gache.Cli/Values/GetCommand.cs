@@ -40,7 +40,9 @@ internal static class GetCommand
         }
 
         if (entry is null) return terminal.Refuse(ToolExitCode.NoMatch, $"there is no key '{key}'");
-        if (PackedValue.Is(entry.Value.Span)) return await WriteItemsAsync(terminal, client, key).ConfigureAwait(false);
+        if (PackedValue.Is(entry.Value.Span) && await IsCollectionAsync(client, key).ConfigureAwait(false))
+            return await WriteItemsAsync(terminal, client, key).ConfigureAwait(false);
+
         if (terminal.IsJson)
         {
             EntryText.WriteJson(terminal, json => EntryText.WriteFields(json, entry, withValue: true));
@@ -56,6 +58,15 @@ internal static class GetCommand
         }
 
         return ToolExitCode.Done;
+    }
+
+    /// <summary>Asks for the type of a key, because a string may have the bytes of a hash or a list.</summary>
+    private static async Task<bool> IsCollectionAsync(GacheClient client, string key)
+    {
+        GacheResult read = (await client.BatchAsync([GacheOperation.Get(key)]).ConfigureAwait(false))[0];
+
+        // A user who may not read hashes and lists gets only strings from a plain read.
+        return read.Error is { Code: not "forbidden" } || read.Entry is { CollectionType: not null };
     }
 
     private static async Task<int> WriteItemsAsync(Terminal terminal, GacheClient client, string key)

@@ -23,7 +23,7 @@ internal ref struct StoredString
     {
         (this.context, this.key, Exists) = (context, key, found.Exists);
         value = found.Bytes;
-        if (found.Head is not null) items = context.Keys.Open(key, ValueKind.String);
+        if (found.Head is { HasItems: true }) items = context.Keys.Open(key, ValueKind.String);
     }
 
     /// <summary>True if the key existed when it was found.</summary>

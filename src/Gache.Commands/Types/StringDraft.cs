@@ -33,12 +33,11 @@ internal readonly ref struct StringDraft
         return true;
     }
 
-    /// <summary>Stores the value. If it has the form of a hash or a list, writes the error and returns false.</summary>
-    /// <remarks>The form of a value is its type, and a change of some bytes must not give the key another one.</remarks>
+    /// <summary>Stores the value. If it would become a hash or a list, writes the error and returns false.</summary>
     public bool TryStore(ReadOnlyMemory<byte> key, Expiry expiry)
     {
         if (Bytes.Length > context.MaxValueBytes) return StoredString.CreateItems(context, key, Bytes, expiry) is not null;
-        if (context.Unpack(new StoredKey(default, Bytes, null)).Kind != ValueKind.String)
+        if (context.WouldChangeType(Bytes))
             return context.Fail(
                 new(ErrorKind.Unsupported,
                     "ERR the new value would have the form that gache uses internally for a hash or a list; nothing was changed"));

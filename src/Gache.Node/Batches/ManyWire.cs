@@ -138,7 +138,7 @@ internal static class ManyWire
             ReadOnlyMemory<byte>? value = null;
             if ((flags & HasValueFlag) != 0) value = Slice(ref reader, bytes, reader.ReadUInt32());
             bool hasSize = (flags & HasSizeFlag) != 0;
-            CollectionSize? size = hasSize ? CollectionSize.Read(ref reader) : CollectionSize.Of(new(value.GetValueOrDefault().Span));
+            CollectionSize? size = hasSize ? CollectionSize.Read(ref reader) : null;
             if (flags > (HasValueFlag | HasSizeFlag | HasExpiryFlag) || (hasSize && size is null)) return null;
             ulong? left = (flags & HasExpiryFlag) != 0 ? reader.ReadUInt64() : null;
             keys[i] = new ScannedKey(key, revision, value) { Collection = size, ExpiresInMilliseconds = left };

@@ -221,7 +221,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         writeCount = 0;
     }
 
-    /// <summary>Returns true for a string with items. For documents, returns true for a large one and for another type.</summary>
+    /// <summary>Returns true for a string with a head. For documents, returns true for a large one and for another type.</summary>
     private bool NeedsFunction(in ReadAnswer read) =>
         ReadsDocuments ? read.IsFound && (read.Collection is null || read.Value.IsEmpty) : read.Collection is { IsString: true };
 

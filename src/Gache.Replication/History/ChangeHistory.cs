@@ -281,9 +281,10 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     {
         sizeAndText.Clear();
         size.WriteTo(sizeAndText);
-        if (change.Value.Length <= MaxDocumentBytes) sizeAndText.WriteBytes(change.Value);
+        if (size.IsString || change.Value.Length <= MaxDocumentBytes) sizeAndText.WriteBytes(change.Value);
         ReadOnlySpan<byte> value = sizeAndText.Written;
         AppendRecord(HistoryChunk.CollectionPut, change.Slot, latest.Epoch, change.Revision, change.Key, value);
+        sizeAndText.ClearAndTrim(2 * MaxDocumentBytes);
     }
 
     private void AppendRecord(byte kind, int slot, ulong epoch, ulong revision, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)

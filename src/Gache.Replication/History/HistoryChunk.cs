@@ -16,7 +16,8 @@ internal sealed class HistoryChunk
     /// </summary>
     public const byte SlotMark = 0x10;
 
-    /// <summary>The kind of a put whose key holds the head of a collection. The record's value is only its type and count.</summary>
+    /// <summary>The kind of a put whose key holds the head of a collection. The record's value is its type and count.</summary>
+    /// <remarks>A small document follows them, and so does a string that has no items.</remarks>
     public const byte CollectionPut = 0x11;
 
     /// <summary>The kind of a change of only the expiry. It has the revision of the change before it, and watches skip it.</summary>

@@ -36,6 +36,8 @@ public readonly ref struct WatchedChange
     /// <summary>In the first byte: <see cref="HasMore"/>.</summary>
     internal const byte MoreFlag = 0x80;
 
+    private const int MaxValueBytes = CollectionSize.Bytes + StoreLimits.MaxValueBytes;
+
     /// <summary>True if the same log entry or group has a later change that the watcher's client will see.</summary>
     public bool HasMore { get; private init; }
 
@@ -51,7 +53,7 @@ public readonly ref struct WatchedChange
     /// <summary>The key.</summary>
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    /// <summary>The new value; empty if the key is gone, or has a <see cref="Collection"/> other than a small document.</summary>
+    /// <summary>The new value; empty if the key is gone, or has a <see cref="Collection"/> with items or a large document.</summary>
     public ReadOnlySpan<byte> Value { get; private init; }
 
     /// <summary>The size of the key's collection, if it has a head.</summary>
@@ -69,7 +71,7 @@ public readonly ref struct WatchedChange
         int keyLength = reader.ReadUInt16();
         uint valueLength = reader.ReadUInt32();
         ReadOnlySpan<byte> key = reader.ReadBytes(keyLength);
-        ReadOnlySpan<byte> value = valueLength <= StoreLimits.MaxValueBytes ? reader.ReadBytes((int)valueLength) : default;
+        ReadOnlySpan<byte> value = valueLength <= MaxValueBytes ? reader.ReadBytes((int)valueLength) : default;
         var content = new ByteReader(value);
         CollectionSize? size = (byte)kind == HistoryChunk.CollectionPut ? CollectionSize.Read(ref content) : null;
         if (size is not null)
@@ -83,7 +85,7 @@ public readonly ref struct WatchedChange
             Kind = kind, Slot = slot, Revision = revision, Key = key, Value = value, Collection = size, HasMore = (first & MoreFlag) != 0,
         };
         bool isOne = reader.IsValid && kind is >= KeyChangeKind.Put and <= KeyChangeKind.Message && slot < Store.Slots.Slot.Count
-            && valueLength <= StoreLimits.MaxValueBytes;
+            && valueLength <= MaxValueBytes;
         if (isOne) changes = changes[^reader.Remaining..];
         return isOne;
     }
@@ -93,9 +95,12 @@ public readonly ref struct WatchedChange
     {
         ArgumentNullException.ThrowIfNull(writer);
         ReadOnlySpan<byte> value = key.Value.GetValueOrDefault().Span;
-        bool isWhole = key.Collection is null || CollectionSize.Of(new PackedValue(value)) is not null;
-        bool hasText = key.Collection is { Kind: ValueKind.Json, Count: <= ChangeHistory.MaxDocumentBytes };
-        if (!isWhole) value = (byte[])[.. key.Collection!.Value.Write(new byte[CollectionSize.Bytes]), .. hasText ? value : []];
+
+        // A put without a size has the type that its bytes show.
+        CollectionSize size = key.Collection ?? new(ValueKind.String, value.Length);
+        bool isWhole = key.Collection is null ? !PackedValue.Is(value) : PackedValue.Is(value);
+        bool hasText = size.IsString || size is { Kind: ValueKind.Json, Count: <= ChangeHistory.MaxDocumentBytes };
+        if (!isWhole) value = (byte[])[.. size.Write(new byte[CollectionSize.Bytes]), .. hasText ? value : []];
         Write(writer, new HistoryRecord
         {
             Kind = isWhole ? (byte)KeyChangeKind.Put : HistoryChunk.CollectionPut,

@@ -165,7 +165,7 @@ public sealed class KeyReads
                 return new ReadAnswer(true, value.Revision, Copy(value.Document), null, expiresIn) { Collection = head.Size };
 
             byte[]? packed = store.Pack(slot, value, MaxPackedBytes);
-            bool isOrdinary = head.Size.IsString && packed is not null;
+            bool isOrdinary = head.Size.IsString && packed is not null && !PackedValue.HasMagic(packed);
             CollectionSize? size = isOrdinary ? null : store.SizeOf(slot, head);
             return new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = size };
         }

@@ -41,7 +41,7 @@ public readonly ref struct KeyChange(KeyChangeKind kind, int slot, ReadOnlySpan<
     public ReadOnlySpan<byte> CopiedList { get; init; }
 
     /// <summary>The type and size of the key's collection; null for an ordinary value.</summary>
-    /// <remarks><see cref="Value"/> is empty then, or has the text of a document.</remarks>
+    /// <remarks><see cref="Value"/> is empty then, or has the text of a document, or a string that has no items.</remarks>
     public Items.CollectionSize? Collection { get; init; }
 
     /// <summary>The revision of this change.</summary>

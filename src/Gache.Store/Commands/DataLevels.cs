@@ -22,6 +22,9 @@ public static class DataLevels
     /// <summary>A backup has the running time of each slot.</summary>
     public const uint RunningTtls = 11;
 
+    /// <summary>A plain write stores a string, whatever its bytes are. Below, the bytes of a packed hash or list make one.</summary>
+    public const uint OpaqueStrings = 11;
+
     /// <summary>Returns true if data of this level gets that setting. Level 1 is left out, because each new shard passes it.</summary>
     internal static bool HasLegacySearch(uint level) => level is > Initial and < 9;
 }

@@ -25,6 +25,9 @@ public static class FeatureGates
     /// <summary>The TTLs of Redis clients run during downtime, and the log states that downtime.</summary>
     public const uint RunningTtls = 11;
 
+    /// <summary>A string may have any bytes. A peer without this takes some strings for a hash or a list.</summary>
+    public const uint OpaqueStrings = 11;
+
     /// <summary>A setting says which defaults the cluster has, and an explicit default is stored like any other value.</summary>
     public const uint ClusterDefaults = 11;
 }

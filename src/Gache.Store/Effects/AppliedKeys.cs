@@ -84,6 +84,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public bool HasNewLinks => newLinks is not null;
 
     /// <inheritdoc/>
+    public override bool HasOpaqueStrings => store.FeatureLevel >= Commands.FeatureGates.OpaqueStrings;
+
+    /// <inheritdoc/>
     public override long WorkLeft => maxWork - (work - workBefore);
 
     /// <summary>Is told the large values that commands find, while their replies may go into a receipt; else null.</summary>
@@ -195,7 +198,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         if (kind == ValueKind.Json || !TryReach(key, out int slot)) return null; // a document has no items
         if (!TryFind(slot, key, out BlockRecord record)) return new Collection(this, store.Table, slot, key, kind, null);
-        bool fits = record.IsHead && CollectionHead.KindOf(record.Value) == kind;
+        bool fits = record.IsHead && CollectionHead.KindOf(record.Value) == kind && !StringRecord.Is(record.Value);
         return fits ? new Collection(this, store.Table, slot, key, kind, record) : null;
     }
 

@@ -31,6 +31,9 @@ public abstract class Keyspace
     /// <summary>True if memory and disk space allow a command to turn a large packed value into items.</summary>
     public virtual bool CanConvert => false;
 
+    /// <summary>False below <see cref="Commands.FeatureGates.OpaqueStrings"/>. Some strings become a hash or a list there.</summary>
+    public abstract bool HasOpaqueStrings { get; }
+
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
 
@@ -64,11 +67,14 @@ public abstract class Keyspace
     /// <summary>Returns the memory of a key and its items, in bytes; null if the key is missing.</summary>
     public abstract long? MemoryOf(ReadOnlyMemory<byte> key);
 
-    /// <summary>Sets a key.</summary>
+    /// <summary>Sets a key to a string.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">Its new value, which is copied. It must not be a part of a value that <see cref="Find"/> returned.</param>
     /// <param name="expiry">When the key expires.</param>
     public virtual void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) => Refuse(CommandEnd.Failed);
+
+    /// <summary>Sets a key to the hash or the list in a <see cref="PackedValue"/>, as <see cref="Put"/> does.</summary>
+    public virtual void PutPacked(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) => Refuse(CommandEnd.Failed);
 
     /// <summary>Overwrites a part of a string without a copy of the rest. The string grows with zeros if it must.</summary>
     /// <returns>False if nothing was changed. The caller must <see cref="Put"/> the whole value then.</returns>
@@ -176,7 +182,7 @@ public readonly ref struct StoredKey(KeyVersion version, ReadOnlySpan<byte> valu
     /// <summary>The version of the key.</summary>
     public KeyVersion Version { get; } = version;
 
-    /// <summary>The value; empty if the key does not exist, or has a <see cref="Head"/>. A cold one is read from disk.</summary>
+    /// <summary>The value; empty if the key does not exist, or has items or a document. A cold one is read from disk.</summary>
     public ReadOnlySpan<byte> Value => Bytes.Span;
 
     /// <summary>The same bytes, without a read from disk.</summary>

@@ -46,7 +46,7 @@ public sealed partial class Rehearsal
         if (changed.GetValueOrDefault(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
         if (!TryFind(slot, source, out BlockRecord record) || !record.IsLarge || record.IsHead) return false;
         if (Store.Cold.MayHold(source.Span) || Store.Cold.MayHold(target.Span)) return false;
-        Put(target, record.Value, expiry); // a large value is outside the blocks, so no change moves it
+        PutOrdinary(target, record.Value, expiry); // a large value is outside the blocks, so no change moves it
         if (IsRefused) return true;
         CollectionsMarshal.GetValueRefOrNullRef(changed, target).Source = source;
         hasCopiedValues = true;
@@ -60,7 +60,8 @@ public sealed partial class Rehearsal
         if (!found.Exists) return;
         Spend(found.Value.Length + found.Document.Length);
         if (!found.Document.IsEmpty) PutDocument(target, found.Document.ToArray(), expiry);
-        else Put(target, found.Value.ToArray(), expiry);
+        else if (found.Head is not null) PutStringRecord(target, found.Value.ToArray(), expiry);
+        else PutOrdinary(target, found.Value.ToArray(), expiry);
     }
 
     /// <summary>Writes the effects of copied values, before any other effect on a key can change their sources.</summary>

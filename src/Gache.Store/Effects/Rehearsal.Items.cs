@@ -53,7 +53,7 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override void Copy(ReadOnlyMemory<byte> source, ReadOnlyMemory<byte> target, Expiry expiry, bool removesSource)
     {
-        if (Find(source).Head is not { Kind: not ValueKind.Json } head)
+        if (Find(source).Head is not { HasItems: true } head)
         {
             if (!TryCopyValue(source, target, expiry)) CopyBytes(source, target, expiry);
             if (removesSource && !source.Span.SequenceEqual(target.Span)) Remove(source);

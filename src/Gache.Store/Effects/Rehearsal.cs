@@ -156,13 +156,12 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <inheritdoc/>
     public override void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
     {
-        if (!TryReach(key, out int slot)) return;
-        ulong due = DueOf(slot, key, expiry);
-        ulong revision = KeyVersion.Pending;
-        if (Planted.Is(PlantedFault.RehearsedRevisionKept) && TryFind(slot, key, out BlockRecord old)) revision = old.Revision;
-        DropItemsOf(slot, key);
-        if (TryChange(slot, key, value.Length, splice: SpliceOf(slot, key, value))) table.Set(slot, key.Span, revision, value, due);
+        if (Store.NeedsStringRecord(value)) PutStringRecord(key, value, expiry);
+        else PutOrdinary(key, value, expiry);
     }
+
+    /// <inheritdoc/>
+    public override void PutPacked(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) => PutOrdinary(key, value, expiry);
 
     /// <inheritdoc/>
     /// <remarks>It changes only a large value that the present command has stored. See DESIGN.md, "Rehearsals".</remarks>
@@ -314,6 +313,26 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         ExpiryKind.AtDate => HoldsDates ? Dates.EncodeHeld(expiry.Milliseconds) : Dates.Encode(expiry.Milliseconds),
         _ => 0,
     };
+
+    /// <summary>Stores a value without a head. Its bytes say whether it is a string, a hash or a list.</summary>
+    private void PutOrdinary(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
+    {
+        if (!TryReach(key, out int slot)) return;
+        ulong due = DueOf(slot, key, expiry);
+        ulong revision = KeyVersion.Pending;
+        if (Planted.Is(PlantedFault.RehearsedRevisionKept) && TryFind(slot, key, out BlockRecord old)) revision = old.Revision;
+        DropItemsOf(slot, key);
+        if (TryChange(slot, key, value.Length, splice: SpliceOf(slot, key, value))) table.Set(slot, key.Span, revision, value, due);
+    }
+
+    private void PutStringRecord(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
+    {
+        if (!TryReach(key, out int slot)) return;
+        ulong due = DueOf(slot, key, expiry);
+        DropItemsOf(slot, key);
+        if (TryChange(slot, key, StringRecord.HeadBytes + value.Length))
+            table.SetStringRecord(slot, key.Span, KeyVersion.Pending, value, due);
+    }
 
     /// <summary>Returns the splice from a key's present value to a packed one. Strings are seldom alike, so they get none.</summary>
     /// <remarks>The old value must not have expired, because apply would delete it first.</remarks>

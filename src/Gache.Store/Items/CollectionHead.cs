@@ -45,6 +45,9 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>True for a hash with fields that expire. Its counts include expired ones until they are deleted.</summary>
     public bool HasExpiringFields { get; init; }
 
+    /// <summary>True if the key has items, in its head or in records. A document and a <see cref="StringRecord"/> have none.</summary>
+    public bool HasItems => !IsCompact || Kind is not (ValueKind.String or ValueKind.Json);
+
     /// <summary>The part that clients may see. <see cref="KeyValueStore.SizeOf"/> leaves expired fields out.</summary>
     public CollectionSize Size => new(Kind, Count);
 
@@ -61,7 +64,7 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>Returns true if a value has the form of a head.</summary>
     internal static bool IsOne(ReadOnlySpan<byte> value)
     {
-        if (IsCompactIn(value)) return DocumentRecord.Is(value) || CompactFormat.IsOne(value);
+        if (IsCompactIn(value)) return DocumentRecord.Is(value) || StringRecord.Is(value) || CompactFormat.IsOne(value);
         if (value.Length < FixedBytes || Parse(value) is not { Size.IsValid: true, Id: > 0, Items: > 0, Bytes: > 0 } head) return false;
         if (head.Kind == ValueKind.Json || (head.IsSmallList && head.Kind != ValueKind.List)) return false;
         if (!head.HasExpiringFields) return value.Length <= FixedBytes + MaxStateBytes;
@@ -76,7 +79,9 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     {
         if (IsCompactIn(value))
         {
-            int count = DocumentRecord.Is(value) ? value.Length - DocumentRecord.HeadBytes : CompactFormat.CountOf(value);
+            int count = DocumentRecord.Is(value) ? value.Length - DocumentRecord.HeadBytes
+                : StringRecord.Is(value) ? value.Length - StringRecord.HeadBytes
+                : CompactFormat.CountOf(value);
             return new(KindOf(value), Id: 0, count, Items: 0, value.Length) { IsCompact = true };
         }
 

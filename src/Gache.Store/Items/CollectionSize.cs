@@ -15,7 +15,7 @@ public readonly record struct CollectionSize(ValueKind Kind, long Count)
     /// <summary>True for the types that can be one value: a string, a document, and those of a <see cref="PackedValue"/>.</summary>
     public bool HasPackedForm => Kind is ValueKind.String or ValueKind.Hash or ValueKind.List or ValueKind.Json;
 
-    /// <summary>True for a string that has items (<see cref="StringItem"/>). Clients see an ordinary value, if it fits one.</summary>
+    /// <summary>True for a string that has a head. Clients see an ordinary value, if it fits one.</summary>
     public bool IsString => Kind == ValueKind.String;
 
     /// <summary>True if a head can have this size.</summary>

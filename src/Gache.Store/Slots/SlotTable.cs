@@ -234,10 +234,18 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     /// <summary>Sets a key to a document. Returns its head, which is valid until the next change.</summary>
     public ReadOnlySpan<byte> SetDocument(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> text, ulong due)
     {
-        Span<byte> value = BeginDocument(slot, key, text.Length, out LargeBytes? large);
+        Span<byte> value = BeginHead(slot, key, DocumentRecord.Type, text.Length, out LargeBytes? large);
         text.CopyTo(value[DocumentRecord.HeadBytes..]);
-        EndDocument(slot, key, revision, value, large, due);
+        EndHead(slot, key, revision, value, large, due);
         return value;
+    }
+
+    /// <summary>Sets a key to a <see cref="StringRecord"/>. Returns true if the key existed before.</summary>
+    public bool SetStringRecord(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> bytes, ulong due)
+    {
+        Span<byte> value = BeginHead(slot, key, StringRecord.Type, bytes.Length, out LargeBytes? large);
+        bytes.CopyTo(value[StringRecord.HeadBytes..]);
+        return EndHead(slot, key, revision, value, large, due);
     }
 
     /// <summary>Applies a <see cref="DocumentSplice"/> to a key. Returns the new head, which is valid until the next change.</summary>
@@ -247,9 +255,9 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         ReadOnlySpan<byte> old = isHead ? DocumentRecord.TextOf(record.Value) : default;
         int length = DocumentSplice.LengthAfter(splice, old.Length);
         Invariant.Holds(!old.IsEmpty && length > 0, "a splice lacks its document");
-        Span<byte> value = BeginDocument(slot, key, length, out LargeBytes? large);
+        Span<byte> value = BeginHead(slot, key, DocumentRecord.Type, length, out LargeBytes? large);
         DocumentSplice.Apply(old, splice, value[DocumentRecord.HeadBytes..]);
-        EndDocument(slot, key, revision, value, large, due);
+        EndHead(slot, key, revision, value, large, due);
         return value;
     }
 
@@ -349,21 +357,20 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         (IdempotencyCount, IdempotencyValueBytes) = (0, 0);
     }
 
-    /// <summary>Returns the place for the head of a document. A large one is built in its own memory, which saves a copy.</summary>
-    private Span<byte> BeginDocument(int slot, ReadOnlySpan<byte> key, int textBytes, out LargeBytes? large)
+    /// <summary>Returns the place for the head of a document or a string. A large one is built in its own memory, to save a copy.</summary>
+    private Span<byte> BeginHead(int slot, ReadOnlySpan<byte> key, byte type, int textBytes, out LargeBytes? large)
     {
         int length = DocumentRecord.HeadBytes + textBytes;
         large = key.Length + length > BlockRecord.InlineBytesMax ? LargeBytes.Allocate(slot, key, length, ledger) : null;
         Span<byte> value = large is { } own ? own.Bytes : (splicedValue ??= new byte[ValueSplice.MaxValueBytes]).AsSpan(0, length);
-        value[0] = DocumentRecord.Type;
+        value[0] = type;
         return value;
     }
 
-    private void EndDocument(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> value, LargeBytes? large, ulong due)
+    private bool EndHead(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> value, LargeBytes? large, ulong due)
     {
         if (!IsRehearsing) large?.Seal();
-        if (large is { } own) Set(slot, key, revision, own, due, isHead: true);
-        else Set(slot, key, revision, value, due, isHead: true);
+        return large is { } own ? Set(slot, key, revision, own, due, isHead: true) : Set(slot, key, revision, value, due, isHead: true);
     }
 
     private bool Set(ref BlockPath path, ReadOnlySpan<byte> key, ulong revision, LargeBytes value, ulong due, bool isHead)

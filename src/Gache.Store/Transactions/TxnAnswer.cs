@@ -12,6 +12,7 @@ namespace Gache.Store.Transactions;
 public readonly record struct TxnResult(TxnOperationKind Kind, bool Existed, ulong Revision, long Number, ReadOnlyMemory<byte> Value)
 {
     /// <summary>Get: the size of a collection that has a head. The value is its packed form, or empty if it has none.</summary>
+    /// <remarks>A string has a size if it begins like a <see cref="PackedValue"/>.</remarks>
     public CollectionSize? Collection { get; init; }
 }
 

@@ -1,6 +1,7 @@
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using Gache.Store.Items;
 using Gache.Store.Slots;
 using Gache.Store.Transactions;
 
@@ -37,7 +38,7 @@ public sealed class PlainCost(KeyValueStore store)
         }
         else if (kind != CommandKind.Txn && (view.Options.IsEmpty || WriteOptionsView.TryParse(view.Options, out options)))
         {
-            Note(view.Key, kind, view.Value.Length, options.Ttl, options.KeepsTtl || kind == CommandKind.SetDocument, options.Counter);
+            Note(view.Key, kind, view.Value, options.Ttl, options.KeepsTtl || kind == CommandKind.SetDocument, options.Counter);
             cost = End();
         }
 
@@ -60,13 +61,13 @@ public sealed class PlainCost(KeyValueStore store)
                 TxnOperationKind.Touch => CommandKind.Touch,
                 _ => CommandKind.Set,
             };
-            if (one.Kind != TxnOperationKind.Get) Note(txn.KeyOf(one), kind, one.ValueLength, one.Ttl, one.KeepsTtl, one.Counter);
+            if (one.Kind != TxnOperationKind.Get) Note(txn.KeyOf(one), kind, txn.ValueOf(one), one.Ttl, one.KeepsTtl, one.Counter);
         }
 
         return End();
     }
 
-    private void Note(ReadOnlySpan<byte> key, CommandKind kind, int valueBytes, ulong ttl, bool keepsTtl, CounterTerms? counter)
+    private void Note(ReadOnlySpan<byte> key, CommandKind kind, ReadOnlySpan<byte> bytes, ulong ttl, bool keepsTtl, CounterTerms? counter)
     {
         ValueKind type = kind == CommandKind.SetDocument ? ValueKind.Json : ValueKind.String;
         if (!tally.Limits.IsShort && !tally.Counts(key, type)) return;
@@ -78,15 +79,16 @@ public sealed class PlainCost(KeyValueStore store)
         {
             CommandKind.Delete => default,
             CommandKind.Touch => old with { Bytes = old.Bytes + (exists && !old.Expires ? KeyMemory.OfDueKey(key.Length) : 0) },
-            _ => tally.SizeOf(key, type, StoredLength(kind, valueBytes, counter, value), ttl > 0 || (keepsTtl && value.Expires)),
+            _ => tally.SizeOf(key, type, StoredLength(kind, bytes, counter, value), ttl > 0 || (keepsTtl && value.Expires)),
         };
+        if (store.NeedsStringRecord(bytes)) now = now with { OverflowBytes = 0 }; // a head never leaves memory
         tally.NoteKey(key, old, now, hasNewValue: kind != CommandKind.Touch);
         if (kind == CommandKind.Touch) tally.Allow(ReserveShare.Whole); // the holder of a lock must be able to renew it
         else if (kind == CommandKind.Delete && exists) tally.Allow(ReserveShare.Half);
 
         // Many writes under way may count on the same old key. So one key never pays for the growth of another.
-        long bytes = now.Bytes - old.Bytes;
-        growth = growth > 0 || bytes > 0 ? Math.Max(0, growth) + Math.Max(0, bytes) : growth + bytes;
+        long added = now.Bytes - old.Bytes;
+        growth = growth > 0 || added > 0 ? Math.Max(0, growth) + Math.Max(0, added) : growth + added;
     }
 
     private WriteCost End()
@@ -98,10 +100,10 @@ public sealed class PlainCost(KeyValueStore store)
     }
 
     /// <summary>Returns the length of the bytes that the key's record holds after a write.</summary>
-    private static int StoredLength(CommandKind kind, int valueBytes, CounterTerms? counter, in ValueRef old)
+    private int StoredLength(CommandKind kind, ReadOnlySpan<byte> bytes, CounterTerms? counter, in ValueRef old)
     {
-        if (kind == CommandKind.SetDocument && !old.Document.IsEmpty) return valueBytes + old.Stored.Length - old.Document.Length;
-        if (kind != CommandKind.Add) return valueBytes;
+        if (kind == CommandKind.SetDocument && !old.Document.IsEmpty) return bytes.Length + old.Stored.Length - old.Document.Length;
+        if (kind != CommandKind.Add) return bytes.Length + (store.NeedsStringRecord(bytes) ? StringRecord.HeadBytes : 0);
         return old.Value.Length <= DecimalText.MaxBytes && DecimalText.TryParse(old.Bytes, out long number)
             ? DecimalText.Format(unchecked(number + (counter?.Delta ?? 0)), stackalloc byte[DecimalText.MaxBytes]).Length
             : DecimalText.MaxBytes;

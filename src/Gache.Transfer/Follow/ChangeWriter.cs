@@ -131,7 +131,7 @@ internal sealed class ChangeWriter(
                 return keys.Count == 1 ? fault : $"{command.Name} has used {LostKey.Of(key.Database, key.Name).Describe()}: {fault}";
         }
 
-        if (command.SetsPackedString) return TargetLimits.PackedString;
+        if (command is { Name: "SET", Arguments: [_, _, var value, ..] } && limits.FaultOfString(value) is { } why) return why;
         if (command.Name != "RESTORE" && limits.FaultOfArgument(command.Arguments.Max(static one => one.Length)) is { } tooLarge)
             return tooLarge;
         return command.Bytes > MaxCommandBytes ? $"one {command.Name} command is larger than {MaxCommandBytes >> 20} MiB" : null;

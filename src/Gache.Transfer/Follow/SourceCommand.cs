@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Gache.Commands;
 using Gache.Commands.Scripts;
-using Gache.Store;
 using Gache.Transfer.Model;
 using Gache.Transfer.Servers;
 
@@ -43,9 +42,6 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
 
     /// <summary>True if the key's earlier value and expiry do not matter to the result.</summary>
     public bool ReplacesKey => Name == "RESTORE" || (Name == "SET" && Find(3, "KEEPTTL") < 0);
-
-    /// <summary>True if the command sets a string that gache would take for a hash or a list.</summary>
-    public bool SetsPackedString => Name == "SET" && Arguments.Length > 2 && PackedValue.Is(Arguments[2]);
 
     /// <summary>True if the command also reads keys that it names only by a pattern.</summary>
     public bool HasPatterns => Name == "SORT" && Math.Max(Find(2, "BY"), Find(2, "GET")) > 0;

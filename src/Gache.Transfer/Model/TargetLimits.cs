@@ -7,9 +7,6 @@ namespace Gache.Transfer.Model;
 /// <param name="maxValueBytes">The cluster's <c>--max-value</c>.</param>
 internal sealed class TargetLimits(long maxValueBytes)
 {
-    /// <summary>The reason why gache cannot store a string for which <see cref="PackedValue.Is"/> holds.</summary>
-    public const string PackedString = "gache cannot store this string, because it looks like the internal encoding of a hash or a list";
-
     /// <summary>A script passes fewer than 8,000 arguments to a command.</summary>
     private const int MaxEntryFields = 3_990;
 
@@ -18,6 +15,9 @@ internal sealed class TargetLimits(long maxValueBytes)
 
     /// <summary>Says whether the cluster has JSON turned on. It is asked at the first document.</summary>
     public Lazy<bool> TakesDocuments { get; init; } = new(value: true);
+
+    /// <summary>False if a shard has a feature level at which some strings become a hash or a list.</summary>
+    public bool HasOpaqueStrings { get; init; } = true;
 
     /// <summary>Returns the key with items that throw a <see cref="BadKeyException"/> where the key breaks a limit.</summary>
     public SourceKey Check(SourceKey key) => key with { Items = CheckedItems(key) };
@@ -35,6 +35,11 @@ internal sealed class TargetLimits(long maxValueBytes)
     /// <summary>Returns why an argument of this length can be neither a key nor a value, or null.</summary>
     public string? FaultOfArgument(int bytes) => bytes > Math.Max(maxValueBytes, StoreLimits.MaxLongNameBytes)
         ? $"a value has {bytes} bytes, but the cluster accepts at most {maxValueBytes} in one write"
+        : null;
+
+    /// <summary>Returns why the cluster cannot store a string with these bytes, or null.</summary>
+    public string? FaultOfString(byte[] value) => !HasOpaqueStrings && PackedValue.Is(value)
+        ? "at its feature level, the cluster would take this string for a hash or a list: upgrade all nodes, and run gache cluster upgrade"
         : null;
 
     private IEnumerable<KeyItem> CheckedItems(SourceKey key)
@@ -61,7 +66,7 @@ internal sealed class TargetLimits(long maxValueBytes)
                     $"a value has {bytes} bytes{(isFirst ? "" : " or more")}, but the cluster accepts at most {maxBytes}: {advice}");
             }
 
-            if (isString && isFirst && PackedValue.Is(item.Values[0])) throw new BadKeyException(PackedString);
+            if (isString && isFirst && FaultOfString(item.Values[0]) is { } why) throw new BadKeyException(why);
             yield return item;
         }
     }

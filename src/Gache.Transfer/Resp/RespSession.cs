@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Collections.Concurrent;
 using Gache.Primitives;
 using Gache.Store.Commands;
@@ -42,6 +43,9 @@ internal sealed class RespSession : IDisposable
     /// <summary>True if the server is gache. Its cursors stay valid at every node.</summary>
     public bool IsGache { get; private set; }
 
+    /// <summary>The lowest feature level of a gache's shards; 0 if the server does not tell it.</summary>
+    public uint FeatureLevel { get; private set; }
+
     /// <summary>True if the server is gache, and has applications that the login does not reach.</summary>
     public bool HidesApplications { get; private set; }
 
@@ -82,7 +86,7 @@ internal sealed class RespSession : IDisposable
 
     /// <summary>Returns another session with this server. It connects at its first command.</summary>
     public RespSession Duplicate() =>
-        new(endpoint, clock) { IsGache = IsGache, Mode = Mode, owners = owners, current = current };
+        new(endpoint, clock) { IsGache = IsGache, FeatureLevel = FeatureLevel, Mode = Mode, owners = owners, current = current };
 
     /// <summary>Returns one slot of each shard of a Redis Cluster. Other servers count as one shard.</summary>
     public int[] FindShards()
@@ -188,6 +192,7 @@ internal sealed class RespSession : IDisposable
             string? version = FieldOf(about, "gache_version:");
             if (OldestRelease.Compare(version) < 0) throw new TransferException(OldestRelease.Refuse(Name));
             IsGache = version is not null;
+            FeatureLevel = uint.TryParse(FieldOf(about, "gache_feature_level:"), CultureInfo.InvariantCulture, out uint level) ? level : 0;
             HidesApplications = about.Contains("gache_applications:", StringComparison.Ordinal);
             ReachedApplications = FieldOf(about, "gache_application_names:")?.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 

@@ -384,10 +384,18 @@ public sealed class RehearserTests
         var list = new ByteWriter();
         PackedValue.WriteHead(list, ValueKind.List);
         list.WriteBlob(new byte[3_000]);
-        Assert.Null(room.Answered(leader.Replica.WriteAsync(Command.EncodeSet(Key, list.Written)).AsTask()).Refusal);
+        var rewrite = new Func<AppliedKeys, bool>(keys =>
+        {
+            keys.PutPacked(Key, list.Written, Expiry.Keep);
+            return false;
+        });
+        Assert.False(room.Answered(new OneCommand(isReadOnly: false, rewrite).RunAtAsync(leader.Replica)));
         ulong before = leader.Core.LastIndex;
         for (int batch = 0; batch < 20; batch++)
-            Assert.All(room.Answered([.. Enumerable.Range(0, 50).Select(_ => new Grow().RunAtAsync(leader))]), Assert.Null);
+        {
+            IEnumerable<OneCommand> commands = Enumerable.Range(0, 50).Select(_ => new OneCommand(isReadOnly: false, rewrite));
+            Assert.All(room.Answered([.. commands.Select(one => one.RunAtAsync(leader.Replica))]), Assert.False);
+        }
 
         Assert.True(leader.Store.DerivedBytes > 1_000 * 3_000);
         room.Until("a snapshot is taken", () => leader.Core.SnapshotIndex > before);

@@ -254,7 +254,7 @@ public sealed class RedisBoundsTests
             settings => settings with { MaxValueBytes = 8 * 1024 * 1024, Memory = new(256 << 20) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
-        if (line[0] == 'H') Assert.Equal("OK", await client.AskAsync("SET", "h", $"\u00FFgache\u00FE\u0001\u0001\u0001\0\0\0f\0\0\u0070\0{new string('x', HashBytes)}"));
+        if (line[0] == 'H') Assert.Equal(":1", await client.AskAsync("HSET", "h", "f", new string('x', HashBytes)));
         if (line[0] == 'G') Assert.Equal("OK", await client.AskAsync("SET", "k{h}", new string('x', HashBytes)));
 
         string[] command = line.Split(' ');

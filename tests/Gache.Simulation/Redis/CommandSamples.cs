@@ -1,3 +1,5 @@
+using Gache.Store.Commands;
+
 namespace Gache.Simulation.Redis;
 
 /// <summary>Draws commands of all kinds. A new command needs a sample here; a test checks that.</summary>
@@ -85,7 +87,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
     private readonly Stack<string> documentDeck = [];
 
     /// <summary>Draws a command on some of <see cref="Keys"/> keys. Now and then a key has the wrong type.</summary>
-    public string Draw(string[] keys) => Draw(deck, All, keys);
+    public string Draw(string[] keys) => WithPackedBytes(Draw(deck, All, keys));
 
     /// <summary>Draws a command on JSON documents in the same way.</summary>
     public string DrawOnDocuments(string[] keys) => Draw(documentDeck, OnDocuments, keys);
@@ -99,6 +101,18 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
             foreach (string sample in all.OrderBy(_ => random.Next())) rest.Push(sample);
 
         return Fill(rest.Pop(), keys);
+    }
+
+    /// <summary>Turns some values into the bytes of a packed list, once all shards take those for a string.</summary>
+    private string WithPackedBytes(string line)
+    {
+        string[] parts = line.Split(' ');
+        if (parts is not ["SET" or "SETNX" or "GETSET" or "MSET" or "APPEND", _, [_, >= '5' and <= '9'], ..]) return line;
+        if (!redis.World.Shards.TrueForAll(static shard => shard.Leader?.Run?.Store?.FeatureLevel >= FeatureGates.OpaqueStrings))
+            return line;
+
+        parts[2] = $"\u00FFgache\u00FE\u0001\u0002\u0002\0\0\0{parts[2]}";
+        return string.Join(' ', parts);
     }
 
     private string Fill(string sample, string[] keys) => string.Join(' ', sample.Split(' ').Select(part => part switch

@@ -108,7 +108,7 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess nod
     {
         var places = new ArgPlace[parts.Length];
         for (int i = 0, at = 0; i < parts.Length; at += parts[i++].Length) places[i] = new ArgPlace(at, parts[i].Length);
-        return new RespArgs(Encoding.ASCII.GetBytes(string.Concat(parts)), places, 0, places.Length);
+        return new RespArgs(Encoding.Latin1.GetBytes(string.Concat(parts)), places, 0, places.Length);
     }
 
     /// <summary>Splits a line, and replaces the name of a script by its text, or by its hash after the node has loaded it.</summary>

@@ -35,7 +35,7 @@ public sealed class ValueSpliceTests : IChangeObserver
             for (int puts = dice.Next(4) == 0 ? 2 : 1; puts > 0; puts--)
             {
                 value = [.. head.Written, .. Change([.. value.Skip(head.Length)], dice)];
-                keys.Put(Key, value, Expiry.Keep);
+                keys.PutPacked(Key, value, Expiry.Keep);
             }
 
             Assert.Equal(CommandEnd.Done, keys.EndCommand(out _));
@@ -62,7 +62,7 @@ public sealed class ValueSpliceTests : IChangeObserver
         for (keys.Begin(new Moment(1, 1)); !keys.IsFull; keys.EndCommand(out _))
         {
             keys.BeginCommand(0, null);
-            keys.Put(Key, list.Written, Expiry.Keep);
+            keys.PutPacked(Key, list.Written, Expiry.Keep);
         }
 
         Assert.True(EffectsEntry.TryOpen(Assert.Single(keys.End()), out EffectsEntry entry));

@@ -97,7 +97,7 @@ internal static class ItemDriver
 
         for (cursor.SeekBehind(store.Table.Blocks, slot, default); !cursor.IsAtEnd; cursor.MoveNext())
         {
-            if (!cursor.Record.IsHead || DocumentRecord.Is(cursor.Record.Value)) continue;
+            if (!cursor.Record.IsHead || !CollectionHead.Parse(cursor.Record.Value).HasItems) continue;
             var head = CollectionHead.Parse(cursor.Record.Value);
             Assert.True(found.Remove(head.Id, out (long, long) sums), "a head has no items of its own");
             Assert.Equal((head.Items, head.Bytes), sums);

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Primitives;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Scans;
@@ -168,7 +169,16 @@ internal sealed class RandomCommands(Random dice)
         : Chance(2) ? Bytes($"once{dice.Next(20)}")
         : Bytes($"gache:{dice.Next(2):x20}:{++numbered}:{Math.Max(1, numbered - dice.Next(8))}");
 
-    private byte[] NextValue() => Chance(20) ? StoreDriver.Value(3_000, dice.Next(5)) : Bytes($"{dice.Next(12)}");
+    /// <summary>Returns a value. Some have the bytes of a packed list, which are a list or a string by the store's level.</summary>
+    private byte[] NextValue()
+    {
+        byte[] value = Chance(20) ? StoreDriver.Value(3_000, dice.Next(5)) : Bytes($"{dice.Next(12)}");
+        if (value[^1] % 4 != 3) return value;
+        var list = new ByteWriter();
+        PackedValue.WriteHead(list, ValueKind.List);
+        list.WriteBlob(value);
+        return list.Written.ToArray();
+    }
 
     private byte[] NextKey(string tag) => Bytes($"{tag}{dice.Next(KeysOfASlot)}");
 

@@ -62,10 +62,11 @@ internal static class CheckedPayload
         return null;
     }
 
-    /// <summary>Checks a piece of a string. The form of a value is its type, and a payload's string must not become another one.</summary>
-    private static bool Fits(CommandContext context, byte[] piece, ref long stringBytes) => stringBytes == 0 && PackedValue.Is(piece)
-        ? context.Fail($"{BadFormat}: the string looks like gache's internal encoding of a hash or a list")
-        : context.FitsString(stringBytes += piece.Length);
+    /// <summary>Checks a piece of a string. It must not become a hash or a list.</summary>
+    private static bool Fits(CommandContext context, byte[] piece, ref long stringBytes) =>
+        stringBytes == 0 && context.WouldChangeType(piece)
+            ? context.Fail($"{BadFormat}: the string looks like gache's internal encoding of a hash or a list")
+            : context.FitsString(stringBytes += piece.Length);
 
     private static bool Fits(CommandContext context, RdbItem item) => item switch
     {

@@ -23,7 +23,7 @@ public static class DumpedValue
         StoredKey found = context.Keys.Find(key);
         if (!found.Exists) return null;
         ValueKind kind = context.KindOf(found);
-        Collection? items = found.Head is null ? null : context.Keys.Open(key, kind);
+        Collection? items = found.Head is { HasItems: true } ? context.Keys.Open(key, kind) : null;
         RdbValue value = DataType.Of(kind).Dump(context, found, items);
         return value with { Items = value.Items.TakeWhile(_ => TrySpend(context.Keys)) };
     }

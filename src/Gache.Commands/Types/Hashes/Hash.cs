@@ -212,7 +212,7 @@ internal readonly ref struct Hash
         bool fits = true;
         if (HashConversion.IsDue(context, packed, hash)) HashConversion.Convert(context, key, hash);
         else if (HashConversion.IsBetterCompact(context, hash)) HashConversion.Compact(context, key, hash, isNew: packed.Count == 0);
-        else if (fits = changed.Length <= StoreLimits.MaxPackedBytes) context.Keys.Put(key, changed.Written, Expiry.Keep);
+        else if (fits = changed.Length <= StoreLimits.MaxPackedBytes) context.Keys.PutPacked(key, changed.Written, Expiry.Keep);
         else context.Keys.Spend(2L * changed.Length); // the value was copied all the same
         return fits || context.Fail(new(
             ErrorKind.ValueTooLarge,

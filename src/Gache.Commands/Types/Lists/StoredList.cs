@@ -249,7 +249,7 @@ internal readonly ref struct StoredList
         if (count == 0) context.Keys.Remove(key);
         else if (ShouldConvert(count, bytes)) Convert(new PackedValue(draft.Written), expiry);
         else if (IsBetterAsRuns(draft, count)) Convert(new PackedValue(draft.Written), expiry)?.IsSmallList = true;
-        else if (fits = draft.Length <= StoreLimits.MaxPackedBytes || isNoLarger) context.Keys.Put(key, draft.Written, expiry);
+        else if (fits = draft.Length <= StoreLimits.MaxPackedBytes || isNoLarger) context.Keys.PutPacked(key, draft.Written, expiry);
         else context.Keys.Spend(2L * bytes); // the value was copied all the same
         return fits || context.Fail(new(
             ErrorKind.ValueTooLarge,

@@ -54,7 +54,7 @@ internal sealed class ScratchStore : IDisposable
         passed.Clear();
         lost.Filter(command, passed);
         string? error = null;
-        foreach (SourceCommand one in passed) error ??= one.SetsPackedString ? TargetLimits.PackedString : Execute(one);
+        foreach (SourceCommand one in passed) error ??= Execute(one);
         if (error is null || command.IsRemoval) return;
         foreach (SourceCommand removal in command.GiveUp($"{command.Name} cannot be applied to this key: {error}")) Run(removal);
     }
