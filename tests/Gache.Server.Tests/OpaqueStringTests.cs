@@ -56,7 +56,7 @@ public sealed class OpaqueStringTests : IAsyncDisposable
         }
 
         await using (IAsyncEnumerator<SseItem<string>> initial = await WatchAsync("&initial=true"))
-            foreach (var _ in Strings) AssertIsItsString(await NextAsync(initial, "put"));
+            for (int i = 0; i < Strings.Length; i++) AssertIsItsString(await NextAsync(initial, "put"));
 
         JsonElement listing = JsonElement.Parse(await http.GetStringAsync(UrlOf("keys?values=true"), Cancel));
         Assert.Equal(Strings.Length, listing.GetProperty("keys").GetArrayLength());
