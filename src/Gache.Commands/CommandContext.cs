@@ -92,7 +92,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>The time of the running script in microseconds since 1970; null until it asks for that.</summary>
     internal ulong? ScriptTime { get; set; }
 
-    /// <summary>True while an import replays a command of Redis. Ranks in a sorted set then mean what they mean there.</summary>
+    /// <summary>True while an import replays a command of Redis.</summary>
     internal bool IsReplay { get; set; }
 
     /// <summary>True if a command has ordered or chosen among equals, so that Redis may have another result.</summary>

@@ -136,18 +136,6 @@ public sealed class SortedSetTests : IDisposable
     }
 
     [Fact]
-    public void A_range_that_would_split_long_members_at_the_wrong_place_is_refused()
-    {
-        string start = new('m', 300);
-        string[] members = [.. Enumerable.Range(10, 20).Select(i => $"{start}{i}")];
-        keys.Ask(["ZADD", "z", .. members.SelectMany(static member => (string[])["0", member])]);
-
-        Assert.StartsWith("-ERR this bound lies between long", keys.Ask("ZREMRANGEBYLEX", "z", "-", $"({members[10]}"));
-
-        keys.Play($"ZLEXCOUNT z [{start} [{start}z => :20");
-    }
-
-    [Fact]
     public void A_member_above_the_largest_value_is_refused_before_any_change()
     {
         string reply = keys.Ask("ZADD", "z", "1", "a", "2", new string('x', keys.MaxValueBytes + 1));

@@ -11,10 +11,13 @@ public sealed partial class SortedSetComparisonTests
 
     private static readonly string[] Keys = ["one", "two", "three"];
     private static readonly string[] Sources = [.. Keys, .. Keys, Large, Level, "set", "missing"];
-    private static readonly int[] LongLengths = [223, 224, 255, 256, 257, 3_000];
+    private static readonly int[] LongLengths = [223, 224, 225, 255, 256, 257, 3_000];
 
     private static readonly string[] Members =
-        ["", "a", "a\0", "ab", "b", "c", "d", "m7", "m8", "\u00ff", .. LongLengths.Select(length => $"n{length}".PadRight(length, 'x'))];
+    [
+        "", "a", "a\0", "ab", "b", "c", "d", "m7", "m8", "\u00ff", .. LongLengths.Select(length => $"n{length}".PadRight(length, 'x')),
+        .. LongLengths.SelectMany(length => "aqz".Select(last => new string('q', length - 1) + last)), // these differ only at their ends
+    ];
 
     private static readonly string[] GoodScores =
         ["0", "-0", "1", "1", "2", "3", "-1", "1.5", "0.1", "1e3", "+inf", "-inf", "7372800000004097", "7372800000004098", "1e308"];

@@ -19,6 +19,9 @@ public static class FeatureGates
     /// <summary>An import names its keys, and holds only their dates and their eviction.</summary>
     public const uint NamedImports = 11;
 
+    /// <summary>The long members of a sorted set have labels, which keep them in order. A peer without this cannot read them.</summary>
+    public const uint LabeledMembers = 11;
+
     /// <summary>A leader raises old data by itself. A peer without this may run a shard below the oldest level.</summary>
     public const uint RaisesOldData = 11;
 

@@ -330,6 +330,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>Returns true if <see cref="ThinItems"/> may be called for a collection.</summary>
     internal virtual bool MayThin(Collection collection) => false;
 
+    /// <summary>Answers <see cref="Collection.MayRewrite"/>.</summary>
+    internal virtual bool MayRewrite(Collection collection, long items, long bytes) => false;
+
     /// <summary>Removes the marked ones of some items that exist, given the key of the first in the tree.</summary>
     internal virtual void ThinItems(Collection collection, ReadOnlySpan<byte> first, int count, ReadOnlySpan<byte> bitmap) =>
         TryChange(collection);

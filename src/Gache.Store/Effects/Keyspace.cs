@@ -34,6 +34,9 @@ public abstract class Keyspace
     /// <summary>False below <see cref="Commands.FeatureGates.OpaqueStrings"/>. Some strings become a hash or a list there.</summary>
     public abstract bool HasOpaqueStrings { get; }
 
+    /// <summary>True if a command may store long members of sorted sets with labels.</summary>
+    public virtual bool LabelsLongMembers => false;
+
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
 

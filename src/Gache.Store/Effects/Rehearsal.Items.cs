@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Commands;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
@@ -20,12 +21,21 @@ public sealed partial class Rehearsal
     /// <summary>A few bytes in the edits of a run stand for an element that was encoded, or for a move of the run's bytes.</summary>
     private const int WorkOfEditByte = 32;
 
+    /// <summary>A slow machine rewrites this many items in a second, and has time left for the command itself.</summary>
+    private const int RewrittenPerSecond = 100_000;
+
+    /// <summary>An item grows by at most this many bytes when it is rewritten in a new form.</summary>
+    private const int GrowthOfRewrite = 16;
+
     private readonly Dictionary<ReadOnlyMemory<byte>, Collection> open = new(ByteKeys.Instance); // by the present command
     private readonly CompactBuffers?[] compactBuffers = new CompactBuffers[4]; // for the first compact collections that a command opens
     private int usedCompactBuffers;
 
     /// <inheritdoc/>
     public override bool CanConvert => !WriteLimits.IsShort;
+
+    /// <inheritdoc/>
+    public override bool LabelsLongMembers => Store.FeatureLevel >= FeatureGates.LabeledMembers;
 
     /// <inheritdoc/>
     public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
@@ -229,6 +239,14 @@ public sealed partial class Rehearsal
         Drop(collection.Slot, collection.Head);
         NoteRemoval();
         return true;
+    }
+
+    /// <inheritdoc/>
+    internal override bool MayRewrite(Collection collection, long items, long bytes)
+    {
+        if (!CanConvert || items > Limits?.LongTime.TotalSeconds * RewrittenPerSecond) return false;
+        if (bytes > Math.Max((MaxEntryBytes - EntryBytes) / 8, (MaxGroupBytes - bytesOfParts) / 4)) return false;
+        return growth + (items * GrowthOfRewrite) <= tally.FreeBytesFor(collection.Key.Span);
     }
 
     private Collection? Create(int slot, ReadOnlyMemory<byte> key, ValueKind kind, ulong due)

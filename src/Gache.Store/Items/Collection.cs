@@ -256,6 +256,11 @@ public sealed partial class Collection
         return old;
     }
 
+    /// <summary>Returns true if the command can write items anew in a slightly larger form, without being refused for that.</summary>
+    /// <param name="items">The number of the items.</param>
+    /// <param name="bytes">Their length in the log.</param>
+    public bool MayRewrite(long items, long bytes) => keys.MayRewrite(this, items, bytes);
+
     /// <summary>Prepares for reads at these ranks, which must exist. Many neighbours get an index.</summary>
     public ItemsByRank ByRank(ReadOnlySpan<long> ranks) => new(this, keys, table, ranks);
 

@@ -74,6 +74,13 @@ internal sealed class CostTally(KeyValueStore store)
         };
     }
 
+    /// <summary>Returns a growth of a key that the memory limit, its quota and the limit of listed keys allow any writer.</summary>
+    public long FreeBytesFor(ReadOnlySpan<byte> key) => Math.Min(
+        Limits.WritableBytes,
+        QuotaOwnerOf(key) is { } owner ? (owner.MaxBytes / 100 * BatchLimits.ProducerPercent) - store.Table.Applications.Of(owner.Id)
+        : Limits.Backlog is { } backlog && IsListed(key) ? (backlog.LimitBytes / 100 * BatchLimits.ProducerPercent) - backlog.UsedBytes
+        : long.MaxValue);
+
     /// <summary>Returns the size of a stored key; the default if neither a quota nor a limit of listed or indexed keys counts it.</summary>
     public KeySize CountedSizeOf(int slot, BlockRecord record, bool isOld) =>
         IsOn && (IsListed(record.Key) || QuotaOwnerOf(record.Key) is not null

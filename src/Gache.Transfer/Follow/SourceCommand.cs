@@ -46,7 +46,7 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
     /// <summary>True if the command also reads keys that it names only by a pattern.</summary>
     public bool HasPatterns => Name == "SORT" && Math.Max(Find(2, "BY"), Find(2, "GET")) > 0;
 
-    /// <summary>True if the command may have to compare many long members of a sorted set.</summary>
+    /// <summary>True if the command may have to sort many long members of a sorted set from below feature level 11.</summary>
     public bool ChoosesMembers => Name is "ZPOPMIN" or "ZPOPMAX" or "ZMPOP" or "ZREMRANGEBYRANK" or "ZREMRANGEBYLEX" or "ZRANGESTORE";
 
     /// <summary>For a removal: why gache loses a key that the source still has. Null if the key is gone there, too.</summary>

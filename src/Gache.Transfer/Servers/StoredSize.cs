@@ -79,7 +79,8 @@ internal sealed class StoredSize(SourceKey key)
             ValueKind.Hash => Record(ItemName.ScatterBytes + 1 + ((int)long.Log2(count - 1) / 7) + bytes)
                 + (item.ExpiresAt is null ? 0 : Record(ItemName.ScatterBytes + (2 * sizeof(ulong)) + values[0].Length)),
             ValueKind.SortedSet => Record(1 + sizeof(double) + values[0].Length)
-                + Record(1 + ItemName.ScatterBytes + Math.Min(values[0].Length, ItemName.MaxBytes) + ScoreBytes(values[1])),
+                + Record(1 + ItemName.ScatterBytes + Math.Min(values[0].Length, ItemName.MaxBytes) + ScoreBytes(values[1]))
+                + (values[0].Length > ItemName.KeptBytes ? 3 * sizeof(ulong) : 0), // two labels, and the whole score
             ValueKind.Stream when item.Kind == KeyItemKind.Entry => Record(EntryIdBytes + 1 + EntryBytes(values)),
             ValueKind.Stream when item.Kind == KeyItemKind.Counters => 0, // the head has them
             ValueKind.Stream => 2 * Record(bytes), // groups, consumers and pending entries have two records

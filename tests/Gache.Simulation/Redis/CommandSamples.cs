@@ -10,6 +10,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
 
     // Lower-case letters stand for the key of a string (s), a hash (h), a list (l), a set (t), a sorted set (z), a stream (x), a copy (o)
     // or any of them (k), for a field or a member (f), for a number (n), and for a brief wait (b). No reply depends on the time.
+    // A path (p) is a long member that differs from others only at its end.
     // Only the keys of strings (w) get values that may be long (v), so that every transaction fits into an entry.
     // No key expires while a world lasts: a time to live has more than a day, and a date is in 1970 or in 2070.
     public static readonly string[] All =
@@ -80,7 +81,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
     [
         "EVAL grow-hash 1 h", "EVAL grow-list 1 l", $"SADD t f0 f1 f2 n n n n n n n {LongMember}",
         $"ZADD z n f0 n f1 n f2 n n n n n {LongMember}", "EVAL grow-stream 1 x", "SETRANGE w 3070 v", "SETBIT w 160000 1",
-        "EVAL grow-compact-hash 1 h", "EVAL store-many 2 t z", "EVAL remove-many 1 l",
+        "EVAL grow-compact-hash 1 h", "EVAL store-many 2 t z", "EVAL remove-many 1 l", "ZADD z 1 p 1 p 1 p",
     ];
 
     private readonly Stack<string> deck = []; // so that even a short world meets every command
@@ -122,6 +123,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
         "h" or "l" or "t" or "z" or "x" or "o" or "j" => keys[2 + "hltzxoj".IndexOf(part, StringComparison.Ordinal)],
         "k" => random.Pick(keys),
         "f" => $"f{random.Next(3)}",
+        "p" => new string('p', random.Pick([230, 260])) + random.Next(3),
         "n" => $"{1 + random.Next(99)}",
         "b" => "0.002",
         "v" => redis.NewValue(),

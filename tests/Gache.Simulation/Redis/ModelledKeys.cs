@@ -86,6 +86,12 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
             : expected.Wire == reply.Wire || (mayDiffer && expected.Number > 0 && reply.Number > 0);
         isRight |= command.Row.Name == "DUMP" && HasDates(expected) && HasDates(reply);
         if (!isRight) redis.World.Fail(new("a reply differs from the model", $"{line} -> {reply}, but {proof ?? "there"} -> {expected}"));
+        if (line.Split(' ') is ["ZRANGE", .., "WITHSCORES"] && !reply.IsError && !IsInOrder(reply.Items()))
+            redis.World.Fail(new("a sorted set is out of order", $"{line} -> {reply}"));
+
+        // The model has the same functions, so it would not show a wrong order of long members.
+        static bool IsInOrder(RedisReply[] pairs) => Enumerable.Range(1, Math.Max(0, (pairs.Length / 2) - 1)).All(i =>
+            pairs[(2 * i) - 1].Text != pairs[(2 * i) + 1].Text || string.CompareOrdinal(pairs[(2 * i) - 2].Text, pairs[2 * i].Text) < 0);
 
         // Only the payloads of these versions hold dates, of deliveries or of fields. The checksum and the line end follow the version.
         static bool HasDates(RedisReply dump) => dump.Wire is ['$', ..] and { Length: > 12 } && dump.Wire[^12] is (char)10 or (char)12;

@@ -1,7 +1,6 @@
 using Gache.Commands.Scratch;
 using Gache.Commands.Types.SortedSets;
 using Gache.Store;
-using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Geo;
 
@@ -40,9 +39,7 @@ internal sealed class GeoSearch(CommandContext context, GeoQuery query)
                 if (area.MetersIfInside(GeoPoint.Of(member.Score)) is not { } meters) continue;
                 names.Add(member.Name);
                 found.Add((member.Score, meters));
-                if (!query.TakesAny || found.Count < query.Most) continue;
-                context.HasChosenAmongEquals |= member.Written.Length >= ItemName.KeptBytes;
-                return;
+                if (query.TakesAny && found.Count >= query.Most) return;
             }
         }
     }
@@ -69,7 +66,9 @@ internal sealed class GeoSearch(CommandContext context, GeoQuery query)
     {
         if (!SortedSetItems.TryCreate(context, key, count, out SortedSetItems target)) return;
         var writer = new SortedSetWriter(context.Keys, target);
-        Weighed[] byScore = MergeSort.Sort(context.Stored, count, i => Scores.ToOrdered(StoredScoreOf(order[i].Index)));
+        Weighed[] byScore = MergeSort.Sort(
+            context.Stored, count, i => Scores.ToOrdered(StoredScoreOf(order[i].Index)),
+            (a, b) => names.Compare(order[a].Index, order[b].Index));
         for (int i = 0; i < byScore.Length && !context.Keys.IsRefused; i++)
             writer.Add(names[order[byScore[i].Index].Index], Scores.FromOrdered(byScore[i].Weight));
 

@@ -164,7 +164,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
         }
         else
         {
-            foreach (ScoredMember member in new SortedSetItems(keys, source.Items).Read())
+            foreach (ScoredMember member in new SortedSetItems(keys, source.Items).ReadStored())
             {
                 keys.Spend(2L * member.Rest.Length);
                 if (!visit(member.Name, OrZero(Weigh(member.Score, source)))) return;

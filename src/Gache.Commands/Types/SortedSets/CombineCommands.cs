@@ -106,7 +106,7 @@ internal static class CombineCommands
         for (int i = 0; i < result.Count && !keys.IsRefused; i++) ranks.Add(result.NameAt(i));
         bool[] isStored = keys.Stored.NewArray<bool>(result.Count);
         if (keys.IsRefused) return false;
-        foreach (ScoredMember member in set.Read())
+        foreach (ScoredMember member in set.ReadStored())
         {
             ReadOnlySpan<byte> name = member.Name;
             if (ranks.TryFind(name, out int rank)) isStored[rank] = result.ScoreAt(rank) == member.Score;

@@ -1,5 +1,3 @@
-using Gache.Store.Items;
-
 namespace Gache.Commands.Types.SortedSets;
 
 /// <summary>The kind of the two ends of a range.</summary>
@@ -47,6 +45,29 @@ internal readonly record struct MemberRange(SortedSetItems Set, long First, long
     /// <summary>Lists the members.</summary>
     public ScoredMembers Read(bool isBackwards) => Set.Read(isBackwards ? First + Count - 1 : First, Count, isBackwards);
 
+    /// <summary>Returns the part of the range whose members are stored at its ranks.</summary>
+    /// <param name="ends">Gets the other members in their order, or null. They are of a hashed <see cref="Tie"/> at an end.</param>
+    public MemberRange WithoutHashedEnds(out List<(byte[] Name, double Score)>? ends)
+    {
+        (long first, long end, ends) = (First, First + Count, null);
+        if (Tie.HashedAcross(this, atEnd: false) is { } low) first = Math.Min(end, low.End);
+        if (first < end && Tie.HashedAcross(this, atEnd: true) is { } high) end = high.First;
+        if (end - first == Count) return this;
+        ends = [];
+        Between(Set, First, first).CopyTo(ends);
+        Between(Set, end, First + Count).CopyTo(ends);
+        return Between(Set, first, end);
+    }
+
+    private void CopyTo(List<(byte[] Name, double Score)> members)
+    {
+        foreach (ScoredMember member in Read(isBackwards: false))
+        {
+            Set.Keys.Spend(8L * member.Rest.Length); // bounds the memory
+            members.Add((member.Name.ToArray(), member.Score));
+        }
+    }
+
     private static MemberRange? OfRanks(CommandContext context, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> min, ReadOnlySpan<byte> max)
     {
         if (!Numbers.TryParse(min, out long first) || !Numbers.TryParse(max, out long last)) return Fail(context, CommandErrors.NotANumber);
@@ -70,21 +91,16 @@ internal readonly record struct MemberRange(SortedSetItems Set, long First, long
     {
         if (!IsNameBound(min) || !IsNameBound(max)) return Fail(context, "ERR min or max not valid string range item");
         if (!SortedSetItems.TryOpen(context, key, out SortedSetItems set)) return null;
-        return RankOfBound(context, set, min, isMax: false) is { } first && RankOfBound(context, set, max, isMax: true) is { } end
-            ? Between(set, first, end)
-            : Fail(context, new(
-                ErrorKind.Unsupported,
-                $"ERR this bound lies between long members that share their first {ItemName.KeptBytes} bytes. "
-                + "gache does not keep such members in lexicographic order"));
+        return Between(set, RankOfBound(set, min, isMax: false), RankOfBound(set, max, isMax: true));
     }
 
     private static bool IsNameBound(ReadOnlySpan<byte> text) => text is [(byte)'(' or (byte)'[', ..] or [(byte)'-' or (byte)'+'];
 
-    private static long? RankOfBound(CommandContext context, SortedSetItems set, ReadOnlySpan<byte> bound, bool isMax) => bound[0] switch
+    private static long RankOfBound(SortedSetItems set, ReadOnlySpan<byte> bound, bool isMax) => bound[0] switch
     {
         (byte)'-' => 0,
         (byte)'+' => set.Count,
-        _ => set.CountBelow(bound[1..], orEqual: isMax == (bound[0] == '['), context.IsReplay),
+        _ => set.CountBelow(bound[1..], orEqual: isMax == (bound[0] == '[')),
     };
 
     private static MemberRange Between(SortedSetItems set, long first, long end) => new(set, first, Math.Max(0, end - first));

@@ -63,8 +63,8 @@ internal static class MemberRangeCommands
     private static void Store(CommandContext context, in RespArgs args)
     {
         if (default(Query).Find(context, args, keyAt: 2) is not { } range) return;
-        (MemberRange middle, List<(byte[] Name, double Score)> ends) = ReplayedRange.Of(context, range);
-        bool isTrim = ends.Count == 0 && OwnSource.Find(context.Keys, args[1], ValueKind.SortedSet, [range.Set.Items]) is not null;
+        MemberRange middle = range.WithoutHashedEnds(out List<(byte[] Name, double Score)>? ends);
+        bool isTrim = ends is null && OwnSource.Find(context.Keys, args[1], ValueKind.SortedSet, [range.Set.Items]) is not null;
         if (isTrim && OwnSource.AreFew(range.Set.Count - range.Count, range.Count))
         {
             long end = range.First + range.Count;
@@ -77,7 +77,7 @@ internal static class MemberRangeCommands
         {
             var writer = new SortedSetWriter(context.Keys, target);
             writer.Add(middle);
-            foreach ((byte[] name, double score) in ends) writer.Add(name, score);
+            foreach ((byte[] name, double score) in ends ?? []) writer.Add(name, score);
             writer.Finish();
         }
 

@@ -18,10 +18,17 @@ internal static class RangeRemoval
     /// <summary>Removes the members of a range from the set of a key. The set must not be used afterwards.</summary>
     public static void Remove(CommandContext context, ReadOnlyMemory<byte> key, MemberRange range)
     {
-        (MemberRange middle, List<(byte[] Name, double Score)> ends) = ReplayedRange.Of(context, range);
-        RemoveRanks(context.Keys, key, middle);
-        if (ends.Count == 0 || context.Keys.IsRefused || !SortedSetItems.TryOpen(context, key, out SortedSetItems rest)) return;
-        foreach ((byte[] name, _) in ends) rest.Remove(name);
+        MemberRange middle = range.WithoutHashedEnds(out List<(byte[] Name, double Score)>? ends);
+        if (ends is not null)
+        {
+            // Each pop from a hashed tie would sort it again.
+            Tie.HashedAcross(range, atEnd: false)?.TryConvert();
+            if (!context.Keys.IsRefused) Tie.HashedAcross(range, atEnd: true)?.TryConvert();
+        }
+
+        if (!context.Keys.IsRefused) RemoveRanks(context.Keys, key, middle);
+        if (ends is null || context.Keys.IsRefused || !SortedSetItems.TryOpen(context, key, out SortedSetItems rest)) return;
+        for (int i = 0; i < ends.Count && !context.Keys.IsRefused; i++) rest.Remove(ends[i].Name);
     }
 
     private static void RemoveRanks(DatabaseKeys keys, ReadOnlyMemory<byte> key, MemberRange range)
@@ -48,7 +55,7 @@ internal static class RangeRemoval
         MemberRange[] rest = [new(set, 0, range.First), new(set, end, set.Count - end)];
         foreach (MemberRange part in rest)
         {
-            foreach (ScoredMember one in part.Read(isBackwards: false))
+            foreach (ScoredMember one in set.ReadStored(part.First, part.Count))
             {
                 if (one.StoredRest.IsCold) cold++;
                 bytes += MemberBytes + (2 * one.Written.Length) + one.StoredRest.Length;
@@ -66,15 +73,28 @@ internal static class RangeRemoval
     private static void RemoveInOnePass(MemberRange range)
     {
         SortedSetItems set = range.Set;
-        ScoredMember first = set.At(range.First), last = set.At(range.First + range.Count - 1);
+        ScoredMember first = set.StoredAt(range.First), last = set.StoredAt(range.First + range.Count - 1);
         (double low, byte[] lowName, double high, byte[] highName) = (first.Score, [.. first.Written], last.Score, [.. last.Written]);
         set.Items.RemoveWhere(set.Count, set.Items.Items, range.Count, item =>
         {
-            double score = Scores.Unpack(item.Value);
-            ReadOnlySpan<byte> name = item.Key[SortedSetItems.NameInMemberKey..];
-            return (score == low ? name.SequenceCompareTo(lowName) >= 0 : score > low)
-                && (score == high ? name.SequenceCompareTo(highName) <= 0 : score < high);
+            double score = SortedSetItems.ScoreIn(item.Value);
+            return (score == low ? Compare(item, lowName) >= 0 : score > low)
+                && (score == high ? Compare(item, highName) <= 0 : score < high);
         });
+    }
+
+    /// <summary>Compares the member in an item of the second range with the <see cref="ScoredMember.Written"/> of another.</summary>
+    private static int Compare(Item item, ReadOnlySpan<byte> written)
+    {
+        ReadOnlySpan<byte> name = item.Key[SortedSetItems.NameInMemberKey..], label = SortedSetItems.LabelIn(item.Value);
+        return label.IsEmpty ? name.SequenceCompareTo(written) : CompareLabeled(name, label, written);
+    }
+
+    [SkipLocalsInit]
+    private static int CompareLabeled(ReadOnlySpan<byte> name, ReadOnlySpan<byte> label, ReadOnlySpan<byte> written)
+    {
+        Span<byte> key = SortedSetItems.OrderKey(score: 0, name, label, stackalloc byte[SortedSetItems.KeyBytes]);
+        return key[SortedSetItems.NameInOrderKey..].SequenceCompareTo(written);
     }
 
     /// <summary>Searches the second range for each member. It reads in batches, because a reader searches again after a change.</summary>
@@ -85,7 +105,7 @@ internal static class RangeRemoval
         for (long done = 0; done < range.Count && !keys.IsRefused; done += BatchMembers)
         {
             ByteWriter batch = CommandContext.BeginValue();
-            foreach (ScoredMember member in range.Set.Read(range.First + done, Math.Min(BatchMembers, range.Count - done)))
+            foreach (ScoredMember member in range.Set.ReadStored(range.First + done, Math.Min(BatchMembers, range.Count - done)))
                 batch.WriteBlob(SortedSetItems.MemberKey(member, buffer));
             for (var reader = new ByteReader(batch.Written); reader.Remaining > 0;) range.Set.Items.Remove(reader.ReadBlob());
         }

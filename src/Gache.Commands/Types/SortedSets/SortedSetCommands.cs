@@ -196,7 +196,7 @@ internal static class SortedSetCommands
         for (int i = 0; i < ranks.Count && !context.Keys.IsRefused; i++)
         {
             Item item = items.At(ranks[i]);
-            WriteScanned(context, set.NameOf(item), Scores.Unpack(item.Value));
+            WriteScanned(context, set.NameOf(item), SortedSetItems.ScoreIn(item.Value));
         }
     }
 

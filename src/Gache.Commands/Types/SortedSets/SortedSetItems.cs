@@ -13,6 +13,11 @@ namespace Gache.Commands.Types.SortedSets;
 /// <item>Key: 0, <see cref="Scores.ToOrdered"/> (big-endian), <see cref="ItemName.Write"/>. Value: <see cref="ItemName.RestOf"/>.</item>
 /// <item>Key: 1, <see cref="ItemName.WriteScattered"/>. Value: <see cref="Scores.Pack"/>.</item>
 /// </list>
+/// A name of more than <see cref="ItemName.KeptBytes"/> bytes is long. From feature level 11 on, it has a label in its <see cref="Tie"/>:
+/// <list type="bullet">
+/// <item>Key: 0, the score, these first bytes, the label, and the SHA-256 if the other key has one. Value: the rest of the name.</item>
+/// <item>Key: as above. Value: all 8 bytes of <see cref="Scores.Pack"/>, and the label.</item>
+/// </list>
 /// A compact set has one item for each member, in the order of the set. Its value is <see cref="Scores.Pack"/>.
 /// </remarks>
 /// <param name="keys">Counts the work.</param>
@@ -20,7 +25,10 @@ namespace Gache.Commands.Types.SortedSets;
 internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
 {
     /// <summary>The size of a buffer for the key of an item.</summary>
-    public const int KeyBytes = NameInOrderKey + ItemName.MaxBytes;
+    public const int KeyBytes = NameInOrderKey + ItemName.MaxBytes + TieLabels.MaxBytes;
+
+    /// <summary>The size of a buffer for a value of the second range.</summary>
+    public const int ValueBytes = sizeof(double) + TieLabels.MaxBytes;
 
     /// <summary>Where the member begins in a key of the first range.</summary>
     public const int NameInOrderKey = 1 + sizeof(ulong);
@@ -39,6 +47,9 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
 
     /// <summary>The beginning of the keys that a scan passes.</summary>
     public static ReadOnlySpan<byte> MemberPrefix => [MemberRange];
+
+    /// <summary>Counts the work.</summary>
+    public DatabaseKeys Keys => keys;
 
     /// <summary>The collection.</summary>
     public Collection Items => items;
@@ -69,10 +80,14 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
 
     /// <summary>Lists members from a rank on, up or down. The list ends early if the command is refused.</summary>
     public ScoredMembers Read(long first = 0, long most = long.MaxValue, bool isBackwards = false) =>
-        new(isBackwards ? items.ReadBackwards(first, most) : items.Read(first, Math.Min(most, Count - first)));
+        new(isBackwards ? items.ReadBackwards(first, most) : items.Read(first, Math.Min(most, Count - first)), this);
 
-    /// <summary>Returns the member that has this rank. It must exist.</summary>
-    public ScoredMember At(long rank) => new(items.At(rank));
+    /// <summary>Lists members by the ranks of their items. It does not sort a hashed <see cref="Tie"/>.</summary>
+    public ScoredMembers ReadStored(long first = 0, long most = long.MaxValue) =>
+        new(items.Read(first, Math.Min(most, Count - first)), set: null);
+
+    /// <summary>Returns the member whose item has this rank. It must exist.</summary>
+    public ScoredMember StoredAt(long rank) => new(items.At(rank));
 
     /// <summary>Returns the member that an item of the second range stands for.</summary>
     [SkipLocalsInit]
@@ -80,7 +95,8 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     {
         ReadOnlySpan<byte> written = item.Key[NameInMemberKey..];
         if (!ItemName.HasRest(written)) return written;
-        items.TryGet(OrderKey(Scores.Unpack(item.Value), written, stackalloc byte[KeyBytes]), out ReadOnlySpan<byte> rest);
+        Span<byte> key = OrderKey(ScoreIn(item.Value), written, LabelIn(item.Value), stackalloc byte[KeyBytes]);
+        items.TryGet(key, out ReadOnlySpan<byte> rest);
         keys.Spend(2L * rest.Length);
         return ItemName.Join(written, rest);
     }
@@ -102,13 +118,16 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
             return new MemberPlace(key, ItemName.RestOf(name), rank < 0 ? null : Scores.Unpack(compact.ValueAt(rank))) { Rank = rank };
         }
 
-        return new MemberPlace(key, ItemName.RestOf(name), items.TryGet(key, out ReadOnlySpan<byte> value) ? Scores.Unpack(value) : null);
+        bool exists = items.TryGet(key, out ReadOnlySpan<byte> value);
+        return new MemberPlace(key, ItemName.RestOf(name), exists ? ScoreIn(value) : null) { Label = LabelIn(value) };
     }
 
     /// <summary>Returns the rank of a member that exists.</summary>
     [SkipLocalsInit]
     public long RankOf(in MemberPlace member) =>
-        items.Compact is null ? items.RankOf(OrderKey(member.Score!.Value, member.Written, stackalloc byte[KeyBytes])) : member.Rank;
+        items.Compact is not null ? member.Rank
+        : member.IsLong && member.Label.IsEmpty ? Tie.Of(this, member.Score!.Value, member.Written).RankOf(member.Tail, orEqual: false)
+        : items.RankOf(OrderKey(member.Score!.Value, member.Written, member.Label, stackalloc byte[KeyBytes]));
 
     /// <summary>Counts the members with a lower score, and perhaps those with the same.</summary>
     public long CountBelow(double score, bool orEqual)
@@ -121,28 +140,20 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     }
 
     /// <summary>Counts the members with a lower name, and perhaps the same one. Names must rise with the ranks, as in Redis.</summary>
-    /// <param name="name">The name.</param>
-    /// <param name="orEqual">True to count the same name, too.</param>
-    /// <param name="isReplay">True if the result is a rank of Redis, for a <see cref="ReplayedRange"/>. It is never null then.</param>
-    /// <returns>Null if they are no neighbours, because long names with the same beginning are in the order of their hashes.</returns>
-    public long? CountBelow(ReadOnlySpan<byte> name, bool orEqual, bool isReplay)
+    [SkipLocalsInit]
+    public long CountBelow(ReadOnlySpan<byte> name, bool orEqual)
     {
         if (Count == 0) return 0;
-        if (name.Length <= ItemName.KeptBytes) return CountKeysBelow(name, orEqual);
-
-        ReadOnlySpan<byte> beginning = name[..ItemName.KeptBytes];
-        long below = CountKeysBelow(beginning, orEqual: false);
-        bool hasMetHigher = false;
-        foreach (ScoredMember member in Read(below))
+        Span<byte> bound = stackalloc byte[ItemName.MaxBytes + 1];
+        if (name.Length > ItemName.KeptBytes)
         {
-            if (!member.Written.StartsWith(beginning)) break;
-            keys.Spend(2L * member.Rest.Length);
-            if (member.Name.SequenceCompareTo(name) >= (orEqual ? 1 : 0)) hasMetHigher = true;
-            else if (hasMetHigher && !isReplay) return null;
-            else below++;
+            long first = CountKeysBelow(Tie.LowerBound(name, bound)), end = CountKeysBelow(Tie.UpperBound(name, bound));
+            return new Tie(this, first, end - first).RankOf(name[ItemName.KeptBytes..], orEqual);
         }
 
-        return below;
+        name.CopyTo(bound);
+        bound[name.Length] = 0; // gives the next higher name
+        return CountKeysBelow(bound[..(orEqual ? name.Length + 1 : name.Length)]);
     }
 
     /// <summary>Adds a member, or changes its score.</summary>
@@ -155,10 +166,10 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
             Expand();
         }
 
-        PutItems(member, score);
+        PutExpanded(member, score);
         if (items.TryBeginAgainCompact() is not { } old) return;
         Span<byte> buffer = stackalloc byte[KeyBytes];
-        foreach (ScoredMember one in new SortedSetItems(keys, old).Read()) Put(Find(one.Name, buffer), one.Score);
+        foreach (ScoredMember one in new SortedSetItems(keys, old).ReadStored()) Put(Find(one.Name, buffer), one.Score);
     }
 
     /// <summary>Removes a member. Returns true if the set had it.</summary>
@@ -169,7 +180,7 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         if (member.Score is not { } score) return false;
         if (items.Compact is null)
         {
-            items.Remove(OrderKey(score, member.Written, stackalloc byte[KeyBytes]));
+            items.Remove(OrderKey(score, member.Written, member.Label, stackalloc byte[KeyBytes]));
             items.Remove(member.Key);
         }
         else items.RemoveRange(member.Rank, 1);
@@ -185,14 +196,43 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         return !keys.IsRefused;
     }
 
-    /// <summary>Writes a key of the first range.</summary>
-    public static Span<byte> OrderKey(double score, scoped ReadOnlySpan<byte> written, Span<byte> buffer)
+    /// <summary>Stores the two items of a member. It removes no old item, and leaves the count as it is.</summary>
+    [SkipLocalsInit]
+    public void PutItems(in MemberPlace member, double score, ReadOnlySpan<byte> label)
+    {
+        items.Put(OrderKey(score, member.Written, label, stackalloc byte[KeyBytes]), label.IsEmpty ? member.Rest : member.Tail);
+        items.Put(member.Key, MemberValue(score, label, stackalloc byte[ValueBytes]));
+    }
+
+    /// <summary>Writes a key of the first range, given the result of <see cref="ItemName.Write"/> and a label or none.</summary>
+    public static Span<byte> OrderKey(double score, scoped ReadOnlySpan<byte> written, scoped ReadOnlySpan<byte> label, Span<byte> buffer)
     {
         buffer[0] = OrderRange;
         BinaryPrimitives.WriteUInt64BigEndian(buffer[1..], Scores.ToOrdered(score));
         written.CopyTo(buffer[NameInOrderKey..]);
-        return buffer[..(NameInOrderKey + written.Length)];
+        if (label.IsEmpty) return buffer[..(NameInOrderKey + written.Length)];
+
+        const int LabelAt = NameInOrderKey + ItemName.KeptBytes;
+        ReadOnlySpan<byte> hash = ItemName.HasRest(written) ? written[ItemName.KeptBytes..] : default;
+        label.CopyTo(buffer[LabelAt..]);
+        hash.CopyTo(buffer[(LabelAt + label.Length)..]);
+        return buffer[..(LabelAt + label.Length + hash.Length)];
     }
+
+    /// <summary>Writes a value of the second range.</summary>
+    public static ReadOnlySpan<byte> MemberValue(double score, scoped ReadOnlySpan<byte> label, Span<byte> buffer)
+    {
+        ReadOnlySpan<byte> packed = Scores.Pack(score, buffer[..sizeof(double)]);
+        if (label.IsEmpty) return packed;
+        label.CopyTo(buffer[sizeof(double)..]);
+        return buffer[..(sizeof(double) + label.Length)];
+    }
+
+    /// <summary>Returns the score in a value of the second range.</summary>
+    public static double ScoreIn(ReadOnlySpan<byte> value) => Scores.Unpack(value[..Math.Min(value.Length, sizeof(double))]);
+
+    /// <summary>Returns the label in such a value; empty if it has none.</summary>
+    public static ReadOnlySpan<byte> LabelIn(ReadOnlySpan<byte> value) => value[Math.Min(value.Length, sizeof(double))..];
 
     /// <summary>Writes a key of the second range.</summary>
     public Span<byte> MemberKey(scoped ReadOnlySpan<byte> name, Span<byte> buffer)
@@ -206,7 +246,14 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     public static Span<byte> MemberKey(scoped in ScoredMember member, Span<byte> buffer)
     {
         buffer[0] = MemberRange;
-        return buffer[..(1 + ItemName.Scatter(member.Written, member.Rest, buffer[1..]))];
+        ReadOnlySpan<byte> written = member.Written, rest = member.Rest;
+        if (member.Label.IsEmpty) return buffer[..(1 + ItemName.Scatter(written, rest, buffer[1..]))];
+
+        ReadOnlySpan<byte> hash = member.Hash, end = hash.IsEmpty ? rest : hash;
+        Span<byte> unlabeled = buffer.Slice(NameInMemberKey, ItemName.KeptBytes + end.Length);
+        written[..ItemName.KeptBytes].CopyTo(unlabeled);
+        end.CopyTo(unlabeled[ItemName.KeptBytes..]);
+        return buffer[..(1 + ItemName.Scatter(unlabeled, hash.IsEmpty ? default : rest, buffer[1..]))];
     }
 
     /// <summary>Counts the compact members before a result of <see cref="Scores.ToOrdered"/> and a name.</summary>
@@ -236,13 +283,16 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     }
 
     [SkipLocalsInit]
-    private void PutItems(in MemberPlace member, double score)
+    private void PutExpanded(in MemberPlace member, double score)
     {
-        Span<byte> buffer = stackalloc byte[KeyBytes];
-        items.Put(OrderKey(score, member.Written, buffer), member.Rest); // first, because the rest may be in the store
-        items.Put(member.Key, Scores.Pack(score, stackalloc byte[sizeof(double)]));
-        if (member.Score is { } old) items.Remove(OrderKey(old, member.Written, buffer));
-        else items.Count++;
+        // The old key is written first, because its label is in the store.
+        Span<byte> oldKey = member.Score is { } old ? OrderKey(old, member.Written, member.Label, stackalloc byte[KeyBytes]) : default;
+        ReadOnlySpan<byte> label = member.IsLong && keys.Stored.LabelsLongMembers
+            ? Tie.Of(this, score, member.Written).MakeLabel(member.Tail, stackalloc byte[Tie.LabelBufferBytes])
+            : default;
+        PutItems(member, score, label);
+        if (member.Score is null) items.Count++;
+        else items.Remove(oldKey);
     }
 
     private void Expand()
@@ -250,25 +300,22 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         CompactItems members = items.Expand();
         Span<byte> buffer = stackalloc byte[KeyBytes];
         for (int i = 0; i < members.Count; i++)
-            PutItems(new MemberPlace(MemberKey(members.NameAt(i), buffer), default, null), Scores.Unpack(members.ValueAt(i)));
+            PutExpanded(new MemberPlace(MemberKey(members.NameAt(i), buffer), default, null), Scores.Unpack(members.ValueAt(i)));
     }
 
-    /// <summary>Counts by the keys alone, which is exact for a name of up to <see cref="ItemName.KeptBytes"/> bytes.</summary>
+    /// <summary>Counts the members whose <see cref="ScoredMember.Written"/> is below a bound.</summary>
     [SkipLocalsInit]
-    private long CountKeysBelow(ReadOnlySpan<byte> name, bool orEqual)
+    private long CountKeysBelow(ReadOnlySpan<byte> bound)
     {
-        Span<byte> bound = stackalloc byte[ItemName.KeptBytes + 1];
-        int length = ItemName.Write(name, bound);
-        bound[length] = 0; // gives the next higher name
-        bound = bound[..(orEqual ? length + 1 : length)];
-        double score = At(0).Score;
-        if (items.Compact is null && score == At(Count - 1).Score) return items.RankOf(OrderKey(score, bound, stackalloc byte[KeyBytes]));
+        double score = StoredAt(0).Score;
+        if (items.Compact is null && score == StoredAt(Count - 1).Score)
+            return items.RankOf(OrderKey(score, bound, label: default, stackalloc byte[KeyBytes]));
 
         (long low, long high) = (0, Count);
         while (low < high)
         {
             long middle = low + ((high - low) / 2);
-            (low, high) = At(middle).Written.SequenceCompareTo(bound) < 0 ? (middle + 1, high) : (low, middle);
+            (low, high) = StoredAt(middle).Written.SequenceCompareTo(bound) < 0 ? (middle + 1, high) : (low, middle);
         }
 
         return low;
@@ -299,6 +346,15 @@ internal readonly ref struct MemberPlace(ReadOnlySpan<byte> key, ReadOnlySpan<by
     /// <summary>Its rank, if the set is compact and has it.</summary>
     public int Rank { get; init; }
 
-    /// <summary>The part of its name that the keys hold.</summary>
+    /// <summary>Its label, if it has one. The bytes are valid until the store changes.</summary>
+    public ReadOnlySpan<byte> Label { get; init; }
+
+    /// <summary>The result of <see cref="ItemName.Write"/> for its name.</summary>
     public ReadOnlySpan<byte> Written => Key[SortedSetItems.NameInMemberKey..];
+
+    /// <summary>True if the name has more than <see cref="ItemName.KeptBytes"/> bytes.</summary>
+    public bool IsLong => Written.Length > ItemName.KeptBytes;
+
+    /// <summary>The bytes of a long name behind those.</summary>
+    public ReadOnlySpan<byte> Tail => Rest.IsEmpty ? Written[ItemName.KeptBytes..] : Rest;
 }

@@ -43,8 +43,11 @@ internal sealed class SortedSetType() : DataType(ValueKind.SortedSet, "zset")
     internal override ReadOnlySpan<byte> EncodingOf(CollectionHead? head) => head is { IsCompact: true } ? "listpack"u8 : "skiplist"u8;
 
     /// <inheritdoc/>
-    internal override RdbValue Dump(CommandContext context, StoredKey found, Collection? items) =>
-        new(Kind, DumpedValue.Copy(items!, 0, items!.Count, MemberOf));
+    internal override RdbValue Dump(CommandContext context, StoredKey found, Collection? items)
+    {
+        var order = new HashedOrder(new SortedSetItems(context.Keys, items!));
+        return new(Kind, DumpedValue.Copy(items!, 0, items!.Count, item => MemberOf(new ScoredMember(item), order)));
+    }
 
     /// <inheritdoc/>
     internal override bool TryRestore(CommandContext context, ReadOnlyMemory<byte> key, IEnumerable<RdbItem> items, out bool isCreated)
@@ -67,7 +70,8 @@ internal sealed class SortedSetType() : DataType(ValueKind.SortedSet, "zset")
         return set.Count == scores.Count;
     }
 
-    private static RdbMember MemberOf(Item item) => new(new ScoredMember(item).Name.ToArray(), new ScoredMember(item).Score);
+    private static RdbMember MemberOf(ScoredMember stored, HashedOrder order) =>
+        new((stored.IsHashed ? order.MemberAt(stored) : stored).Name.ToArray(), stored.Score);
 
     private static bool TryStoreFewMembers(CommandContext context, ReadOnlyMemory<byte> key, List<RdbItem> members)
     {

@@ -10,12 +10,14 @@ namespace Gache.Commands.Types.SortedSets;
 /// <param name="target">The set. It is valid again after <see cref="Finish"/>.</param>
 internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
 {
-    private readonly CopiedValues memberKeys = new(keys.Stored);
+    private const int MaxShortKeyBytes = SortedSetItems.NameInMemberKey + ItemName.KeptBytes;
+
+    private readonly CopiedValues memberKeys = new(keys.Stored); // behind that of a long member are its label and its length
     private readonly ChunkedList<double> scores = new();
     private readonly ItemWriter items = new(target.Items);
     private readonly bool isSmall = target.Items.Compact is not null; // then each member is put as by ZADD
 
-    /// <summary>Adds the next member.</summary>
+    /// <summary>Adds the next member. The members of a <see cref="Tie"/> must come in their order.</summary>
     [SkipLocalsInit]
     public void Add(ReadOnlySpan<byte> name, double score)
     {
@@ -26,22 +28,28 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
             return;
         }
 
-        Span<byte> key = target.MemberKey(name, stackalloc byte[SortedSetItems.KeyBytes]);
-        items.Put(SortedSetItems.OrderKey(score, key[SortedSetItems.NameInMemberKey..], buffer), ItemName.RestOf(name));
-        Note(key, score);
+        Span<byte> keyBuffer = stackalloc byte[SortedSetItems.KeyBytes];
+        var member = new MemberPlace(target.MemberKey(name, keyBuffer), ItemName.RestOf(name), score: null);
+        ReadOnlySpan<byte> label = member.IsLong && keys.Stored.LabelsLongMembers
+            ? TieLabels.InRow(prefix: default, scores.Count, stackalloc byte[TieLabels.DigitBytes])
+            : default;
+        items.Put(SortedSetItems.OrderKey(score, member.Written, label, buffer), label.IsEmpty ? member.Rest : member.Tail);
+        Note(keyBuffer, member.Key.Length, score, label);
     }
 
-    /// <summary>Adds the next members from another set.</summary>
+    /// <summary>Adds the members that another set stores at some ranks. A tie must get no others than those of one set.</summary>
     public void Add(MemberRange range)
     {
         if (isSmall)
         {
-            foreach (ScoredMember member in range.Read(isBackwards: false)) Add(member.Name, member.Score);
+            foreach (ScoredMember member in range.Set.ReadStored(range.First, range.Count)) Add(member.Name, member.Score);
             return;
         }
 
         Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
-        foreach (ScoredMember member in range.Read(isBackwards: false)) Note(SortedSetItems.MemberKey(member, buffer), member.Score);
+        foreach (ScoredMember member in range.Set.ReadStored(range.First, range.Count))
+            Note(buffer, SortedSetItems.MemberKey(member, buffer).Length, member.Score, member.Label);
+
         items.Flush();
         target.Items.PutAll(range.Set.Items, range.First, range.Count);
     }
@@ -50,20 +58,36 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
     public void Finish()
     {
         if (isSmall) return;
-        Span<byte> buffer = stackalloc byte[sizeof(double)];
+        Span<byte> buffer = stackalloc byte[SortedSetItems.ValueBytes];
         Weighed[] order = MergeSort.Sort(keys.Stored, scores.Count, i => BinaryPrimitives.ReadUInt32BigEndian(memberKeys[i][1..]));
         items.Flush();
         long before = target.Items.Items;
         for (int i = 0; i < order.Length && !keys.IsRefused; i++)
-            items.Put(memberKeys[order[i].Index], Scores.Pack(scores[order[i].Index], buffer));
+        {
+            ReadOnlySpan<byte> key = memberKeys[order[i].Index], label = default;
+            if (key.Length > MaxShortKeyBytes)
+            {
+                label = key[^(key[^1] + 1)..^1];
+                key = key[..^(label.Length + 1)];
+            }
+
+            items.Put(key, SortedSetItems.MemberValue(scores[order[i].Index], label, buffer));
+        }
 
         items.Flush();
         target.Items.Count = target.Items.Items - before;
     }
 
-    private void Note(ReadOnlySpan<byte> memberKey, double score)
+    private void Note(Span<byte> buffer, int keyLength, double score, ReadOnlySpan<byte> label)
     {
-        memberKeys.Add(memberKey);
+        bool isLong = keyLength > MaxShortKeyBytes;
+        if (isLong)
+        {
+            label.CopyTo(buffer[keyLength..]);
+            buffer[keyLength + label.Length] = (byte)label.Length;
+        }
+
+        memberKeys.Add(buffer[..(isLong ? keyLength + label.Length + 1 : keyLength)]);
         scores.Add(score);
     }
 }

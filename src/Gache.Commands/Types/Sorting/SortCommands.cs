@@ -86,15 +86,7 @@ internal static class SortCommands
         else if (size.Kind == ValueKind.SortedSet && SortedSetItems.TryOpen(context, key, out SortedSetItems sorted))
         {
             var range = new MemberRange(sorted, isBackwards ? size.Count - skipped - count : skipped, count);
-            if (context.IsReplay)
-            {
-                IEnumerable<byte[]> names = ReplayedRange.Of(context, range).SortNames();
-                foreach (byte[] name in isBackwards ? names.Reverse() : names) elements.Add(name);
-            }
-            else
-            {
-                foreach (ScoredMember one in range.Read(isBackwards)) elements.Add(one.Name);
-            }
+            foreach (ScoredMember one in range.Read(isBackwards)) elements.Add(one.Name);
         }
         else if (size.Kind == ValueKind.Set && context.TryOpen(key, ValueKind.Set, out Collection? set))
         {

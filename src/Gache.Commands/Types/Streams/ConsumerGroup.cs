@@ -59,10 +59,10 @@ internal sealed class ConsumerGroup
     /// <summary>The group's name.</summary>
     public ReadOnlySpan<byte> Name => NameOf(number);
 
-    /// <summary>The items of the consumers, in the order of their names.</summary>
+    /// <summary>The items of the consumers.</summary>
     public Ranks Consumers => Ranks.Between(items, Part(ConsumersTag), Part(ConsumersTag + 1));
 
-    /// <summary>Returns the items of all groups, in the order of their names.</summary>
+    /// <summary>Returns the items of all groups.</summary>
     public static Ranks AllOf(StoredStream stream) =>
         Ranks.Between(stream.Items, default(GroupKey).Tag(GroupsTag), default(GroupKey).Tag(GroupsTag + 1));
 

@@ -54,7 +54,7 @@ internal static class DescribeCommand
     {
         if (!TryOpen(context, args, out StoredStream stream)) return;
         (RespWriter reply, var progress) = (context.Reply, new ReadProgress(stream));
-        foreach (Item item in reply.ArrayOf(stream, ConsumerGroup.AllOf(stream)))
+        foreach (Item item in reply.GroupsOf(stream))
         {
             var group = ConsumerGroup.Of(stream, item);
             reply.Map(6);
@@ -75,7 +75,7 @@ internal static class DescribeCommand
         }
 
         (RespWriter reply, long now) = (context.Reply, (long)context.Keys.Date);
-        foreach (Item item in reply.ArrayOf(stream, group.Consumers))
+        foreach (Item item in reply.ConsumersOf(group))
         {
             var consumer = Consumer.Parse(item.Value);
             reply.Map(4);
@@ -99,14 +99,14 @@ internal static class DescribeCommand
     {
         var progress = new ReadProgress(stream);
         stream.WriteEntries(reply.Field("entries"u8), 0, Math.Min(most, stream.Length));
-        foreach (Item groupItem in reply.Field("groups"u8).ArrayOf(stream, ConsumerGroup.AllOf(stream)))
+        foreach (Item groupItem in reply.Field("groups"u8).GroupsOf(stream))
         {
             var group = ConsumerGroup.Of(stream, groupItem);
             reply.Map(7);
             reply.Field("name"u8).Bulk(group.Name);
             WriteProgress(reply, group, progress);
             WritePending(reply, group, owner: null, most);
-            foreach (Item item in reply.Field("consumers"u8).ArrayOf(stream, group.Consumers))
+            foreach (Item item in reply.Field("consumers"u8).ConsumersOf(group))
             {
                 var consumer = Consumer.Parse(item.Value);
                 reply.Map(5);
@@ -152,6 +152,18 @@ internal static class DescribeCommand
     {
         reply.Array((int)Math.Min(ranks.Count, int.MaxValue));
         return stream.Items.Read(ranks.First, ranks.Count);
+    }
+
+    private static ItemsByName GroupsOf(this RespWriter reply, StoredStream stream) =>
+        reply.ArrayByName(stream, ConsumerGroup.AllOf(stream), item => ConsumerGroup.Of(stream, item).Name);
+
+    private static ItemsByName ConsumersOf(this RespWriter reply, ConsumerGroup group) =>
+        reply.ArrayByName(group.Stream, group.Consumers, group.NameOf);
+
+    private static ItemsByName ArrayByName(this RespWriter reply, StoredStream stream, Ranks ranks, NameOfItem nameOf)
+    {
+        reply.Array((int)Math.Min(ranks.Count, int.MaxValue));
+        return new ItemsByName(stream, ranks, nameOf);
     }
 
     private static void NumberOrNull(this RespWriter reply, long? number)

@@ -75,7 +75,7 @@ internal static class PendingCommands
         Dictionary<ulong, long> counts = CountByOwner(group, all, consumers);
         reply.Array(counts.Count);
         Span<byte> digits = stackalloc byte[DecimalText.MaxBytes];
-        foreach (Item item in group.Read(consumers))
+        foreach (Item item in new ItemsByName(group.Stream, consumers, group.NameOf))
         {
             if (!counts.TryGetValue(Consumer.Parse(item.Value).Number, out long count)) continue;
             count.TryFormat(digits, out int length, provider: CultureInfo.InvariantCulture);
