@@ -22,7 +22,7 @@ public sealed partial class Rehearsal
     private const int WorkOfEditByte = 32;
 
     /// <summary>A slow machine rewrites this many items in a second, and has time left for the command itself.</summary>
-    private const int RewrittenPerSecond = 100_000;
+    private const int RewrittenPerSecond = 50_000;
 
     /// <summary>An item grows by at most this many bytes when it is rewritten in a new form.</summary>
     private const int GrowthOfRewrite = 16;

@@ -17,7 +17,7 @@ internal static class TieLabels
 
     private const ulong Limit = 1UL << 62;
 
-    /// <summary>The distance of labels that are given in a row. It leaves space for 2^31 of them, and for 30 halvings between two.</summary>
+    /// <summary>The distance of labels in a row. It leaves space for 2^31 of them, and for 30 halvings between two.</summary>
     private const ulong Stride = 1UL << 30;
 
     /// <summary>Writes a label for members that come in their order. Returns the written part of the buffer.</summary>
@@ -31,7 +31,7 @@ internal static class TieLabels
     }
 
     /// <summary>Writes a label between two others. It has at most one digit more than they have. An empty label is no bound.</summary>
-    /// <remarks>Beside an open end, a label keeps a fixed distance. So members that come in rising or falling order add one digit.</remarks>
+    /// <remarks>Beside an open end, a label keeps a fixed distance. So a rising or falling series adds one digit.</remarks>
     public static Span<byte> Between(scoped ReadOnlySpan<byte> before, scoped ReadOnlySpan<byte> after, Span<byte> buffer)
     {
         for (int at = 0; ; at += DigitBytes)
