@@ -117,7 +117,17 @@ public sealed class CallClient : ICalls, IAsyncDisposable
 
             if (refusal.Detail is not null) return null;
             CallDialler ofLane = way is LaneKind.Commands or LaneKind.Blocked ? loopDialler : dialler;
-            return lanes[(address, way)] = new Lane(address, way, options, ofLane, stop.Token);
+            return lanes[(address, way)] = new Lane(address, way, options, ofLane, () => RenewOthers(address, way), stop.Token);
+        }
+    }
+
+    /// <summary>A firewall that breaks one connection has probably lost all. Each would take another second to find that out.</summary>
+    private void RenewOthers(string address, LaneKind broken)
+    {
+        lock (gate)
+        {
+            foreach (LaneKind way in Enum.GetValues<LaneKind>())
+                if (way != broken) lanes.GetValueOrDefault((address, way))?.Renew();
         }
     }
 

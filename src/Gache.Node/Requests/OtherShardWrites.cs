@@ -1,3 +1,4 @@
+using Gache.Cluster.Gossip;
 using Gache.Cluster.Slots;
 using Gache.Primitives;
 using Gache.Replication;
@@ -70,6 +71,7 @@ internal sealed class OtherShardWrites
 
         Task<ulong?>? closing = null; // the question that is under way, or that the leader has replied to
         TimeSpan lostAfter = router.Time.GetElapsedTime(began);
+        TimeSpan heardAfter = lostAfter; // when a member last said "not yet"
         return (ends, await router.Loop.RunAsync<Receipt>(TryAsync, gone).ConfigureAwait(false));
 
         async ValueTask<Attempt<Receipt>> TryAsync(bool _)
@@ -78,15 +80,17 @@ internal sealed class OtherShardWrites
             ulong? lastIndex = closing is { IsCompleted: true } ? await closing.ConfigureAwait(false) : null;
             if (lastIndex is null && closing is not { IsCompleted: false }) closing = router.Closer?.TryCloseAsync(peer, ticket);
             var request = new ForeignRequest(id, term, index, (ushort)parts, lastIndex ?? 0);
-            Task<Receipt?> finding = AskMembersAsync(owner, EncodeQuestion(owner, request));
+            Task<(Receipt?, bool)> finding = AskMembersAsync(owner, EncodeQuestion(owner, request));
             if (lastIndex is null && closing is not null)
             {
                 await Task.WhenAny(finding, closing).ConfigureAwait(false);
                 if (!finding.IsCompleted && await closing.ConfigureAwait(false) > 0) return await TryAsync(_).ConfigureAwait(false);
             }
 
-            Receipt? told = await finding.ConfigureAwait(false);
-            bool hasTime = router.Time.GetElapsedTime(began) < lostAfter + time.LeftAfter(lostAfter);
+            (Receipt? told, bool isHeard) = await finding.ConfigureAwait(false);
+            TimeSpan elapsed = router.Time.GetElapsedTime(began);
+            if (isHeard) heardAfter = elapsed;
+            bool hasTime = elapsed < lostAfter + time.LeftAfter(lostAfter) && elapsed < heardAfter + router.CallTimeout;
             return new(told ?? default, WantsRetry: told is null && hasTime, MadeProgress: true);
         }
     }
@@ -171,28 +175,35 @@ internal sealed class OtherShardWrites
         }
     }
 
-    /// <summary>Returns the first word of a member that knows the outcome. Returns null if one may still learn it.</summary>
-    private async Task<Receipt?> AskMembersAsync(ShardId owner, ReadOnlyMemory<byte> question)
+    /// <summary>Returns the first outcome that a member knows, or null if one may still tell it; and true if one said "not yet".</summary>
+    /// <remarks>
+    /// The failure that lost the answer may have hit all connections to the shard, also those of gossip. New ones may work at once.
+    /// So a member that does not reply, or a shard that seems dead, is no final answer.
+    /// </remarks>
+    private async Task<(Receipt? Outcome, bool IsHeard)> AskMembersAsync(ShardId owner, ReadOnlyMemory<byte> question)
     {
+        List<NodeView> members = [.. router.Cluster!.View.Nodes.Where(node => node.Record.Shard == owner)];
+        if (members.Exists(static node => node.IsAlive)) members.RemoveAll(static node => !node.IsAlive);
         List<Task<NodeReply>> asking =
         [
-            .. router.Cluster!.View.Nodes.Where(node => node.IsAlive && node.Record.Shard == owner).Select(node => nodes.AskAsync(
+            .. members.Select(node => nodes.AskAsync(
                 new ClusterPeer(node.Record.Node, node.Record.ApiAddress, node.Record.ClusterAddress),
                 NodeQuestion.FindReceipt, question, MemberWait + AllNodes.Timeout)),
         ];
-        bool mayLearn = false;
+        (bool mayTell, bool isHeard) = (false, false);
         while (asking.Count > 0)
         {
             Task<NodeReply> first = await Task.WhenAny(asking).ConfigureAwait(false);
             asking.Remove(first);
-            ReadOnlyMemory<byte> body = (await first.ConfigureAwait(false)).Body;
+            (_, ReadOnlyMemory<byte> body, string? fault) = await first.ConfigureAwait(false);
             if (body.Span is [(byte)ReceiptKind.Executed or (byte)ReceiptKind.NotExecuted, ..])
-                return new Receipt((ReceiptKind)body.Span[0], body[1..]);
+                return (new Receipt((ReceiptKind)body.Span[0], body[1..]), true);
 
-            mayLearn |= body.Span is [NotYet];
+            isHeard |= body.Span is [NotYet];
+            mayTell |= body.Span is [NotYet] || fault is not null;
         }
 
-        return mayLearn ? null : default(Receipt);
+        return (mayTell ? null : default(Receipt), isHeard);
     }
 
     private async Task<ReadOnlyMemory<byte>> ReplyAsync(ReadOnlyMemory<byte> body)

@@ -46,6 +46,27 @@ public sealed class OutcomeTests
     }
 
     [Fact]
+    public async Task A_broken_connection_renews_the_others_to_its_peer_and_their_calls_go_on()
+    {
+        await using var port = new Port(1);
+        await using CallClient client = Calling.Client();
+        ConcurrentQueue<Action<ReadOnlyMemory<byte>>> answers = [];
+        port.Behaviour = (_, _, _, answer) => answers.Enqueue(answer);
+        Task<CallResult> earlier = client.CallAsync(port.Address, CallKind.Admin, new byte[3]);
+        Calling.Until(() => answers.Count == 1, "the first call arrives");
+        Task<CallResult> broken = client.CallAsync(port.Address, CallKind.Forward, new byte[3]);
+        Calling.Until(() => answers.Count == 2, "the second call arrives");
+
+        port.ResetNewest();
+        Assert.Equal(CallOutcome.Unknown, (await broken).Outcome);
+        Task<CallResult> later = client.CallAsync(port.Address, CallKind.Admin, new byte[3]);
+        Calling.Until(() => answers.Count == 3, "the third call arrives");
+        foreach (Action<ReadOnlyMemory<byte>> answer in answers) answer(new byte[1]);
+
+        Assert.Equal((CallOutcome.Answered, CallOutcome.Answered, 3), ((await earlier).Outcome, (await later).Outcome, port.Accepted));
+    }
+
+    [Fact]
     public async Task A_call_on_a_connection_that_breaks_is_unknown_and_the_next_call_dials_again()
     {
         await using var port = new Port(1);

@@ -20,6 +20,7 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
     private readonly ConcurrentDictionary<Socket, (CancellationTokenSource Closed, Task Serving)> accepted = [];
     private readonly Task accepting;
     private ClusterIdentity identity;
+    private volatile Socket? newest;
 
     public Port(uint id, ClusterId? cluster = null, TimeProvider? time = null, int port = 0, IPAddress? ip = null,
         ClusterKey? key = null, bool allowsClearText = false, ClusterKeys? keys = null, long memoryBytes = MemoryBytes)
@@ -97,6 +98,9 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
         }
     }
 
+    /// <summary>Resets the connection that was accepted last.</summary>
+    public void ResetNewest() => newest!.Close(0);
+
     public async ValueTask DisposeAsync()
     {
         listener.Dispose();
@@ -112,7 +116,7 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
         {
             while (true)
             {
-                Socket socket = await listener.AcceptAsync();
+                Socket socket = newest = await listener.AcceptAsync();
                 Accepted++;
                 var closed = new CancellationTokenSource();
 

@@ -36,7 +36,7 @@ internal sealed class TwoNodes
     public ReplicaStatus RouterStatus { get; }
 
     /// <summary>Whether neither node reaches the other.</summary>
-    public bool IsCutOff { get; init; }
+    public bool IsCutOff { get; set; }
 
     /// <summary>The lost shards that the second node's shard has also replaced, as it has heard.</summary>
     public List<ShardId> HeardSucceeded { get; } = [];

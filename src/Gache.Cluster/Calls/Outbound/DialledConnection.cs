@@ -40,6 +40,9 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
     /// <summary>Closes the connection if the network drops its packets; null if it has no socket.</summary>
     public DropWatch? Drops { get; set; }
 
+    /// <summary>Called if the connection ends while it is usable, before its callers learn that.</summary>
+    public Action? OnBroken { get; set; }
+
     /// <summary>The side to which requests are written. Only one writer may use it.</summary>
     public PipeWriter Output => transport.Output;
 
@@ -84,6 +87,7 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
         bool isDrained;
         lock (gate) isDrained = pending.Remove(id) && isRetired && pending.Count == 0;
         if (isDrained) End("the connection is no longer needed");
+        else Drops?.Sent(); // gossip is watched only from its timeout on, which is before its peer would seem dead
     }
 
     /// <summary>Allows no more requests. The connection closes when those under way are answered.</summary>
@@ -103,15 +107,17 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
     public void End(string reason)
     {
         PendingCall[] cut;
+        bool isBroken;
         lock (gate)
         {
             if (end is not null) return;
             cut = [.. pending.Values];
-            (end, cutCalls) = (reason, cut.Length);
+            (end, cutCalls, isBroken) = (reason, cut.Length, !isRetired);
             pending.Clear();
         }
 
         close();
+        if (isBroken) OnBroken?.Invoke();
         foreach (PendingCall call in cut)
             call.TryEndSent(new CallResult(CallOutcome.Unknown, default, $"the request was sent, but no answer came: {reason}"));
     }

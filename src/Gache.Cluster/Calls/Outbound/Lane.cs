@@ -7,7 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Gache.Cluster.Calls.Outbound;
 
 /// <summary>The calls to one address that share a connection, in order. Dials when there are calls, and closes the connection after a long time without any.</summary>
-internal sealed class Lane(string address, LaneKind kind, CallClientOptions options, CallDialler dialler, CancellationToken stopped)
+internal sealed class Lane(
+    string address, LaneKind kind, CallClientOptions options, CallDialler dialler, Action onBroken, CancellationToken stopped)
 {
     private const int GatherCount = 256;
     private const string Stopping = "this node is stopping";
@@ -24,6 +25,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
     private int dials;
     private bool isRung;
     private bool isClosed;
+    private volatile bool isSuspect;
     private volatile string why = "earlier calls are still being sent";
 
     /// <summary>Why calls cannot be sent now. A call that times out reports it.</summary>
@@ -64,6 +66,9 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
         runner?.TrySetResult(); // the runner sends on this thread: an idle node's gossip need not wake others
         return true;
     }
+
+    /// <summary>Lets the next call dial a new connection. The calls under way keep the present one.</summary>
+    public void Renew() => isSuspect = true;
 
     /// <summary>Removes a call that timed out before it was sent.</summary>
     public void Withdraw(PendingCall call)
@@ -149,6 +154,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
         {
             if (connection is { IsUsable: true } && connection.Told != options.Identity()) connection.Retire(); // this node belongs to a cluster now
             if (options.Keys is { } keys && connection is { IsUsable: true } && keys.IsOutdated(connection.Pair, connection.Since, connection.CarriedBytes)) connection.Retire(); // another takes its place
+            if (isSuspect) connection?.Retire();
             if (connection is not { IsUsable: true })
             {
                 if (connection?.HasAnswered == true) pace.Succeeded();
@@ -177,12 +183,14 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
     private async Task<DialledConnection?> DialAsync()
     {
         await pace.WaitAsync(stopped).ConfigureAwait(false);
+        isSuspect = false;
         NodeId expected = FirstExpected();
         why = "the peer is not connected yet";
         CallDialled dialled = await dialler.DialAsync(address, options.Identity(), expected, dials++, stopped).ConfigureAwait(false);
         if (dialled.Connection is { } connection)
         {
             why = "the receiver is not reading the earlier calls";
+            connection.OnBroken = onBroken;
             _ = ReceiveAsync(connection);
             return connection;
         }
