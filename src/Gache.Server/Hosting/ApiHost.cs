@@ -152,7 +152,10 @@ internal sealed class ApiHost : IAsyncDisposable
                 : status.Has(AlarmCode.MemoryLow) || status.Has(AlarmCode.MemoryFull)));
         redis = new RedisPorts(settings, parts, meter);
         var commands = new RestEndpoint(redis.Api);
-        var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page) { AnswerCommands = commands.AnswerAsync };
+        var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page, app.Lifetime.ApplicationStopping)
+        {
+            AnswerCommands = commands.AnswerAsync,
+        };
         var tracing = RequestTracing.Open(settings.OtlpEndpoint, settings, log: log.CreateLogger<RequestTracing>());
         RequestDelegate answer = tracing is null ? dispatcher.AnswerAsync : RequestTracing.Around(dispatcher.AnswerAsync);
         app.Run(clients.Before(answer));

@@ -66,14 +66,15 @@ internal sealed partial class Dispatcher
     private volatile bool isStopping;
 
     /// <summary>Creates the dispatcher. It refuses keys until the node has a shard.</summary>
-    public Dispatcher(ApiSettings settings, ServerParts node, HttpClient peers, HttpCounters counters, MetricsPage metrics)
+    public Dispatcher(
+        ApiSettings settings, ServerParts node, HttpClient peers, HttpCounters counters, MetricsPage metrics, CancellationToken stopping)
     {
         (this.settings, this.node, this.metrics, log) = (settings, node, metrics, node.Log);
         gate = new AccessGate(node.Logins, () => node.AccessLog, Route);
         access = new AccessEndpoint(settings.Access, node.Logins.Keeper, () => node.AccessLog, TimeProvider.System);
         requests = new RequestLog(node.Timer, counters, () => node.Shard, log, () => node.AccessLog);
         origins = new OriginRule(settings);
-        router = new RequestRouter(settings, node.Router, node.Clients);
+        router = new RequestRouter(settings, node.Router, node.Clients, stopping);
         ByteBudget collections = settings.Memory.Part(MemoryBudgets.CollectionAnswers);
         var packed = new PackedAnswer(settings, collections, node.Clients);
         var items = new ReadItems(new ItemPages(settings, node.Router, collections, node.Commands), collections, node.Clients);

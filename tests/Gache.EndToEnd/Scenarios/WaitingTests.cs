@@ -125,7 +125,7 @@ public sealed class WaitingTests
     {
         await using Shard shard = await Shard.StartAsync();
         await shard.WriteAsync(shard.First, "lock", "a");
-        using var patient = new Client(TimeSpan.FromMinutes(1)) { AsksForRedirects = true };
+        using var patient = new Client(TimeSpan.FromMinutes(1));
         Task<Answer> waiting = patient.FollowAsync(HttpMethod.Put, shard.First.Key("lock") + "?wait=40s", "b"u8.ToArray(), ("If-None-Match", "*"));
         Node leader = await WaitsAtAsync(shard.Nodes, requests: 1);
         Node left = shard.Nodes.First(node => node != leader);

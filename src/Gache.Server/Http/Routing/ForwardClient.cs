@@ -23,7 +23,11 @@ namespace Gache.Server.Http.Routing;
 /// It uses no HTTP client, because that may send a write again by itself. A write that was sent and not answered gets its result
 /// from the log. If that cannot tell, it gets 504. Only a write that surely had no effect goes to the next leader, or gets 503 (P11).
 /// </remarks>
-internal sealed class ForwardClient(Router router, ApiSettings settings, SlowClients clients)
+/// <param name="router">Finds and calls the leaders.</param>
+/// <param name="settings">The limits.</param>
+/// <param name="clients">The slow clients that hold a part of a budget.</param>
+/// <param name="stopping">Cancelled when this node closes its port. A request that waits for its condition is then called back.</param>
+internal sealed class ForwardClient(Router router, ApiSettings settings, SlowClients clients, CancellationToken stopping = default)
 {
     private static readonly string[] Passed =
     [
@@ -164,6 +168,13 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             return;
         }
 
+        if (IsCalledBack(wait) && (isRead || !mayHaveArrived))
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.ShuttingDown, "this node is stopping. Ask another node")
+                .ConfigureAwait(false);
+            return;
+        }
+
         await (mayHaveArrived && !isRead
             ? ProblemAnswer.SendUnknownAsync(
                 context, ProblemTable.Timeout,
@@ -190,8 +201,9 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         (CallKind kind, TimeSpan waited) = wait is null ? (CallKind.Forward, TimeSpan.Zero) : (CallKind.ForwardWait, wait.Left);
 
         // The peer ends a waiting request by itself when the right ends, and then says whether it was carried out.
-        using CancellationTokenSource? givingUp =
-            wait is null && repeat?.Lent is null ? null : CancellationTokenSource.CreateLinkedTokenSource(gone);
+        using CancellationTokenSource? givingUp = wait is null && repeat?.Lent is null
+            ? null
+            : CancellationTokenSource.CreateLinkedTokenSource(gone, wait is null ? default : stopping);
         using CancellationTokenRegistration ending = givingUp is null
             ? default
             : permit.Ended.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelAfter(PatienceAfterEnd), givingUp);
@@ -242,6 +254,9 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             || Array.IndexOf(OfLostLeader, Declined.Read(answer.Status, answer.Body).Problem) >= 0;
     }
 
+    /// <summary>Returns true for a wait that would outlast this node. The log tells whether such a write had an effect.</summary>
+    private bool IsCalledBack(WaitTime? wait) => wait is not null && stopping.IsCancellationRequested;
+
     /// <summary>Judges a reply. The time that the request has waited for its condition does not count as a wait for a leader.</summary>
     private Attempt<Reply?> AttemptOf(Reply reply, Repeatable repeat, TimeSpan? waited) =>
         new(reply, HasLostLeader(reply, repeat), MadeProgress: waited > router.LeaderTimeout);
@@ -291,12 +306,12 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         HttpContext context, Permit permit, ForwardedRequest request, Repeatable repeat, Attempt<Reply?> last, long began) =>
         router.Loop.RunAsync<Reply?>(async isLast =>
         {
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new(last.Result);
+            WaitTime? wait = context.Features.Get<WaitTime>();
+            if (IsCalledBack(wait) || !await permit.HoldsAsync().ConfigureAwait(false)) return new(last.Result);
             if (repeat.Lent is { Status.IsLent: false }) return default;
             (ClusterPeer? peer, Declined? nowhere) = router.FindAgain(repeat.Slot);
             if (nowhere is not null || (isLast && peer?.Node == last.Result?.Peer.Node)) return new(last.Result, WantsRetry: true);
             if (peer is null) return default;
-            WaitTime? wait = context.Features.Get<WaitTime>();
             TimeSpan? left = wait?.Left;
             request = request with { Headers = HeadersOf(context, wait) };
             Reply reply = await TryAsync(context, permit, peer, request, repeat).ConfigureAwait(false);

@@ -15,9 +15,9 @@ namespace Gache.Server.Http.Routing;
 
 /// <summary>Sends an HTTP request to the node that the <see cref="Router"/> names: it answers 307, or forwards the request.</summary>
 /// <remarks>The replica that gets the request decides finally, and <see cref="FollowAsync"/> acts on its refusal.</remarks>
-internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowClients clients)
+internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowClients clients, CancellationToken stopping)
 {
-    private readonly ForwardClient forwarding = new(leaders, settings, clients);
+    private readonly ForwardClient forwarding = new(leaders, settings, clients, stopping);
 
     /// <summary>Finds and calls the leaders.</summary>
     public Router Leaders => leaders;
