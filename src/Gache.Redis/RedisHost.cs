@@ -92,7 +92,7 @@ internal sealed class RedisHost : IDisposable
         Running = settings.Memory.Part(MemoryBudgets.RunningCommands);
         Answers = settings.Memory.Part(MemoryBudgets.Replies);
         HeldScripts = new HeldScripts(Queued);
-        UserChanges = new(Router, maxRunning: 1);
+        AclFileUse = new(Router, maxRunning: 1);
         Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         Runner = new CommandRunner(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, node.Commands);
         int idleRuns = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns);
@@ -207,9 +207,6 @@ internal sealed class RedisHost : IDisposable
     /// <summary>The Sentinel that this host speaks for; null at the API port.</summary>
     public NodeSentinel? Sentinel { get; }
 
-    /// <summary>The client that holds <see cref="UserChanges"/>; null if there is none.</summary>
-    public RedisSession? UserChanger { get; set; }
-
     /// <summary>Tells whether the node sends its clients away.</summary>
     public Outage Outage { get; }
 
@@ -260,8 +257,8 @@ internal sealed class RedisHost : IDisposable
     /// <summary>The positions at which scans continue.</summary>
     public ScanCursors Cursors { get; } = new();
 
-    /// <summary>Lets one ACL command change the users at a time. Several would make each other start again.</summary>
-    public KeyedSemaphore<int> UserChanges { get; }
+    /// <summary>Lets one ACL SAVE or ACL LOAD use the file at a time.</summary>
+    public KeyedSemaphore<int> AclFileUse { get; }
 
     /// <summary>Limits the dumps that are made or sent at once (P10).</summary>
     public SemaphoreSlim Dumps { get; } = new(SyncCommands.MostAtOnce);

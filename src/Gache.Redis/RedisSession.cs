@@ -147,6 +147,9 @@ internal sealed class RedisSession : IDisposable
     /// <summary>True if the session ends as soon as the reply of the running command is written.</summary>
     public bool HasKilledItself { get; set; }
 
+    /// <summary>True while an ACL command changes the users. Its client gets the reply even if it loses its login.</summary>
+    public bool IsChangingUsers { get; set; }
+
     /// <summary>The commands of the transaction; null if there is none.</summary>
     public CommandQueue? Queue { get; set; }
 

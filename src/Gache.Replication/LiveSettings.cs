@@ -12,6 +12,7 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     private volatile SettingValues values = given;
     private volatile ShardSettings known = ShardSettings.None with { OptionEvents = given.Events };
     private volatile ClusterSettings stored = ClusterSettings.None;
+    private volatile ApplicationTable applications = ApplicationTable.None;
     private volatile bool isAssuming;
     private ClusterSettings? assumed;
     private Action<SettingValues>? changed;
@@ -46,6 +47,9 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
 
     /// <summary>All that this node knows. As a leader it brings that into its shard's log.</summary>
     public ShardSettings Known => known;
+
+    /// <summary>The applications in <see cref="Known"/>. A leader knows of a removal before its log has it.</summary>
+    public ApplicationTable Applications => applications;
 
     /// <summary>How far each archive of the cluster reaches, the oldest first.</summary>
     public IReadOnlyList<ArchiveReport> Archives => ArchiveReport.In(known.Cluster);
@@ -145,6 +149,7 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
         ClusterSettings inForce = assumed is not null && cluster.Kept is null ? cluster.Merge(assumed) : cluster;
         SettingValues options = Own.In(inForce);
         values = options.With(inForce) with { MaxStoreBytes = StoreLimitOf(cluster) };
+        applications = applications.After(cluster); // first, so that no refused write can follow the setting in the log
         known = new ShardSettings(cluster, options.Events);
         if (values.MaxCommandTime > LongestCommandTime) LongestCommandTime = values.MaxCommandTime;
         changed?.Invoke(values);

@@ -62,6 +62,9 @@ public enum RefusalCode
 
     /// <summary>A large command has stopped the shard for most of the request's time. Surely not applied.</summary>
     Busy,
+
+    /// <summary>The application of the key is removed. Surely not applied. Only the leader's own clients get this code.</summary>
+    ApplicationRemoved,
 }
 
 /// <summary>The limit that a request has reached, if the client's node must tell it from other refusals with the same code.</summary>
@@ -125,6 +128,10 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
     {
         Cause = LimitCause.Indexes,
     };
+
+    /// <summary>The refusal of a command that was still under way when its application was removed.</summary>
+    public static Refusal ApplicationRemoved { get; } =
+        new(RefusalCode.ApplicationRemoved, "this application was removed; nothing was changed");
 
     private static Refusal QuotaFull { get; } = new(
         RefusalCode.MemoryFull,

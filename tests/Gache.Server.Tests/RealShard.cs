@@ -25,7 +25,7 @@ internal sealed class RealShard : IAsyncDisposable
     private readonly StoppedTime time = new();
     private readonly Timer ticker;
 
-    private RealShard(uint level, SlotSet? slots)
+    private RealShard(uint level, SlotSet? slots, LiveSettings? live)
     {
         byte[]? first = slots is null ? null : new SlotsCommand(CommandKind.Found, default, false, slots).Encode();
         Node = new ShardNode(new ShardNodeOptions
@@ -35,7 +35,7 @@ internal sealed class RealShard : IAsyncDisposable
             ApiAddress = "127.0.0.1:8001",
             BootstrapLevel = level,
             Founding = (_, _) => Task.FromResult(new FoundingPermit(new ClusterId(3), first)),
-            Replica = new ReplicaOptions { RequestTimeout = TimeSpan.FromMinutes(5) },
+            Replica = new ReplicaOptions { RequestTimeout = TimeSpan.FromMinutes(5), Settings = live },
             Log = new LogOptions { ZeroAhead = 64 << 10 },
             Files = new SimulatedFileSystem(new Random(1)) { TellsWrittenLength = true },
             Time = time,
@@ -51,9 +51,9 @@ internal sealed class RealShard : IAsyncDisposable
     public ShardNode Node { get; }
 
     /// <summary>Starts a shard with these slots, or with all, and waits until it serves.</summary>
-    public static async Task<RealShard> StartAsync(uint level = FeatureLevels.Latest, SlotSet? slots = null)
+    public static async Task<RealShard> StartAsync(uint level = FeatureLevels.Latest, SlotSet? slots = null, LiveSettings? live = null)
     {
-        var shard = new RealShard(level, slots);
+        var shard = new RealShard(level, slots, live);
         await Polling.UntilAsync(() => shard.Node.Status is { Role: ReplicaRole.Leader, MayServe: true, HasCaughtUp: true } status
             && status.AppliedIndex == status.LastIndex && status.FeatureLevel == level);
         shard.time.Stop(); // not earlier: a new leader commits only after a delay

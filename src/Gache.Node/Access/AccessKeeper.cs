@@ -34,8 +34,6 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// <summary>The key with the rights, as nodes write it in a path.</summary>
     public const string RawKey = "%00gache/access";
 
-    private const int MostTries = 8;
-
     private const string NotSignedYet =
         "the list of users was created without the cluster key, so it has no signature. "
         + "When all nodes have the cluster key, review the list and sign it with gache access sign";
@@ -51,8 +49,20 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800); // the timeout of one read, with its wait
     private static readonly TimeSpan PatienceOfChange = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan LongestInLine = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PatienceAtStart = TimeSpan.FromSeconds(2); // after this time the node uses its saved copy
 
+    private static readonly Declined Unanswered = new(
+        ProblemTable.Timeout,
+        "the shard that stores the permissions did not answer in time. Run gache access list to see whether the change was applied");
+
+    private static readonly Declined TooLarge = new(
+        ProblemTable.ValueTooLarge, $"the total size of all users and their permissions can be at most {AccessDocument.MaxBytes} bytes");
+
+    private static readonly Declined WaitedTooLong =
+        new(ProblemTable.Overloaded, "the change waited too long behind other changes of the permissions; nothing was changed");
+
+    private readonly List<PendingChange> line = []; // StoreLineAsync runs while it is not empty, and only that method shortens it
     private readonly AccessOptions? options;
     private readonly TimeProvider time;
     private readonly ILogger log;
@@ -113,6 +123,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     /// <summary>True if other nodes can join this one.</summary>
     public bool IsJoinable { get; init; }
+
+    /// <summary>Orders the changes of different nodes; null if they only repeat after a conflict.</summary>
+    public ChangeTurns? Turns { get; init; }
 
     /// <summary>True while the node has no key, no password and no users. It then asks no shard, and everybody may do everything.</summary>
     public bool IsDormant { get => isDormant; init => isDormant = value; }
@@ -217,12 +230,14 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     }
 
     /// <summary>Changes the document. Returns when the change is in force at this node, or a second after it was stored.</summary>
+    /// <remarks>Concurrent changes wait in line. See DESIGN.md, "Concurrent changes".</remarks>
     /// <param name="change">Makes the next document from the present one, or returns why this is not possible. It may be called several
     /// times.</param>
+    /// <param name="caller">The login that asks for the change; null if no change can take its right away.</param>
     /// <param name="signs">True to sign users that were made without the key. Other changes leave them unsigned.</param>
     /// <returns>The revision of the change, or why it was not stored.</returns>
     public async Task<(ulong Revision, Declined? Why)> ChangeAsync(
-        Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change, bool signs = false)
+        Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change, Grant? caller = null, bool signs = false)
     {
         if (HasOpenDefault && IsJoinable)
         {
@@ -231,55 +246,16 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
                 "a cluster of several nodes supports users only if every node is started with --requirepass or --cluster-key"));
         }
 
-        using var end = new CancellationTokenSource(PatienceOfChange, time);
-        for (int tries = 0; tries < MostTries; tries++)
+        var pending = new PendingChange(change, signs, caller?.Name, time.GetTimestamp());
+        bool isFirst;
+        lock (line)
         {
-            while (key != options?.Key() && !end.IsCancellationRequested) // a new key may end the caller's login
-                await Task.Delay(Tick, time, CancellationToken.None).ConfigureAwait(false);
-            ClusterKey? signer = key;
-            (Found? found, Declined? unread) = await ReadAsync(signer, end.Token).ConfigureAwait(false);
-            if (found is not var (present, known, isUnsigned)) return (0, unread);
-            if (isUnsigned && !signs) signer = null;
-            if (isDormant && !HasDefault(present)) present = present.With(Passwords.DefaultUser, UserRules.OpenDefault);
-            if (IsBehind) await CatchUpAsync().ConfigureAwait(false); // the caller may have lost the right to this change
-            (AccessDocument? next, Declined? why) = change(present);
-            if (next is null) return (0, why);
-            if (next.ConflictSince(present) is { } conflict) return (0, new Declined(ProblemTable.BodyMalformed, conflict));
-            if (HasOpenDefault && HasDefault(present) && !HasDefault(next))
-                return (0, new Declined(ProblemTable.BodyMalformed, DefaultUser.NotRemovable));
-
-            // A recovered shard may lack changes that another node still has. That node's copy must not replace this change.
-            byte[] bytes = next.WithLeastNumber((ulong)time.GetUtcNow().ToUnixTimeSeconds()).Write(signer);
-            if (bytes.Length > AccessDocument.MaxBytes)
-            {
-                return (0, new Declined(
-                    ProblemTable.ValueTooLarge,
-                    $"the total size of all users and their permissions can be at most {AccessDocument.MaxBytes} bytes"));
-            }
-
-            if (!TryWake(present)) return (0, new Declined(ProblemTable.DiskFull, "the users cannot be saved in the data directory"));
-            ForwardedAnswer? answer = await PutAsync(bytes, known, end.Token).ConfigureAwait(false);
-            if (answer is null)
-            {
-                return (0, new Declined(
-                    ProblemTable.Timeout,
-                    "the shard that stores the permissions did not answer in time. "
-                    + "Run gache access list to see whether the change was applied"));
-            }
-
-            if (answer.Status == (int)HttpStatusCode.PreconditionFailed) continue; // another client changed the document meanwhile
-            if (answer.Status >= (int)HttpStatusCode.MultipleChoices) return (0, Declined.Read(answer.Status, answer.Body));
-            ulong stored = RevisionOf(answer);
-            Written own = written = new(bytes, stored);
-            await AwaitAsync(stored).ConfigureAwait(false);
-            Interlocked.CompareExchange(ref written, null, own);
-
-            // The saved copy of such a node may still have the open user 'default'.
-            return HasOpenDefault && unsaved is not null ? (0, new Declined(ProblemTable.Timeout, NotSavedYet)) : (stored, null);
+            isFirst = line.Count == 0;
+            line.Add(pending);
         }
 
-        return (0, new Declined(ProblemTable.Overloaded,
-            "the change conflicted repeatedly with other clients' changes to the permissions: try again"));
+        if (isFirst) _ = StoreLineAsync();
+        return await pending.Outcome.Task.ConfigureAwait(false);
     }
 
     /// <summary>
@@ -310,6 +286,115 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         await stop.CancelAsync().ConfigureAwait(false);
         await running.ConfigureAwait(false);
         stop.Dispose();
+    }
+
+    private async Task StoreLineAsync()
+    {
+        for (bool isEmpty = false; !isEmpty;)
+        {
+            try
+            {
+                await StoreBatchAsync().ConfigureAwait(false);
+            }
+#pragma warning disable CA1031 // The callers get the fault. Without this loop all later changes would wait for ever.
+            catch (Exception fault)
+#pragma warning restore CA1031
+            {
+                foreach (PendingChange change in Waiting()) change.Outcome.SetException(fault);
+            }
+
+            foreach (PendingChange late in Waiting().Where(change => time.GetElapsedTime(change.ArrivedAt) > LongestInLine))
+                late.Outcome.SetResult((0, WaitedTooLong));
+
+            lock (line)
+            {
+                line.RemoveAll(static change => change.Outcome.Task.IsCompleted);
+                isEmpty = line.Count == 0;
+            }
+        }
+    }
+
+    private PendingChange[] Waiting()
+    {
+        lock (line) return [.. line.Where(static change => !change.Outcome.Task.IsCompleted)];
+    }
+
+    /// <summary>Stores the first waiting changes with one write. If another node has changed the document meanwhile, they stay.</summary>
+    private async Task StoreBatchAsync()
+    {
+        using var end = new CancellationTokenSource(PatienceOfChange, time);
+        PendingChange[] early = Waiting(); // later ones have not waited for the shard as long as they may
+        Action? endTurn = Turns is null ? null : await Turns.TakeAsync().ConfigureAwait(false);
+        (ChangeBatch Batch, Written Document)? put;
+        try
+        {
+            put = await TryPutBatchAsync(early, end.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            endTurn?.Invoke();
+        }
+
+        if (put is not var (batch, own)) return;
+        written = own;
+        await AwaitAsync(own.Revision).ConfigureAwait(false);
+        written = null;
+
+        // The saved copy of such a node may still have the open user 'default'.
+        if (HasOpenDefault && unsaved is not null) batch.Refuse(new Declined(ProblemTable.Timeout, NotSavedYet));
+        else batch.Confirm(own.Revision);
+    }
+
+    /// <summary>Reads the document, makes the waiting changes, and writes it. Returns null if nothing is known to be stored.</summary>
+    /// <param name="early">The changes that fail if the document cannot be read.</param>
+    /// <param name="late">Cancelled when the time is over.</param>
+    private async Task<(ChangeBatch, Written)?> TryPutBatchAsync(PendingChange[] early, CancellationToken late)
+    {
+        while (key != options?.Key() && !late.IsCancellationRequested) // a new key may end the caller's login
+            await Task.Delay(Tick, time, CancellationToken.None).ConfigureAwait(false);
+        ClusterKey? signer = key;
+        (Found? found, Declined? unread) = await ReadAsync(signer, late).ConfigureAwait(false);
+        if (found is not var (present, known, isUnsigned))
+        {
+            foreach (PendingChange change in early) change.Outcome.SetResult((0, unread));
+            return null;
+        }
+
+        if (isDormant && !HasDefault(present)) present = present.With(Passwords.DefaultUser, UserRules.OpenDefault);
+
+        // A caller may have lost the right to its change: by the change just before, or during a pause of this process (P13).
+        if (!isDormant) await AwaitAsync(known).ConfigureAwait(false);
+        if (IsBehind) await CatchUpAsync().ConfigureAwait(false);
+        if (MakeBatch(present, signer, isUnsigned) is not var (batch, bytes)) return null;
+        if (!TryWake(present))
+        {
+            batch.Refuse(new Declined(ProblemTable.DiskFull, "the users cannot be saved in the data directory"));
+            return null;
+        }
+
+        ForwardedAnswer? answer = await PutAsync(bytes, known, late).ConfigureAwait(false);
+        if (answer is { Status: < (int)HttpStatusCode.MultipleChoices }) return (batch, new Written(bytes, RevisionOf(answer)));
+        if (answer?.Status != (int)HttpStatusCode.PreconditionFailed)
+            batch.Refuse(answer is null ? Unanswered : Declined.Read(answer.Status, answer.Body));
+
+        return null;
+    }
+
+    /// <summary>Returns the first waiting changes that fit into the document, and its bytes; null if there is nothing to write.</summary>
+    private (ChangeBatch, byte[])? MakeBatch(AccessDocument present, ClusterKey? signer, bool isUnsigned)
+    {
+        for (int most = int.MaxValue; ;)
+        {
+            var batch = new ChangeBatch(present, Waiting().Take(most), keepsDefault: HasOpenDefault);
+            if (batch.Count == 0) return null;
+
+            // A recovered shard may lack changes that another node still has. That node's copy must not replace these changes.
+            AccessDocument next = batch.Document.WithLeastNumber((ulong)time.GetUtcNow().ToUnixTimeSeconds());
+            byte[] bytes = next.Write(isUnsigned && !batch.Signs ? null : signer);
+            if (bytes.Length <= AccessDocument.MaxBytes) return (batch, bytes);
+            if (batch.Count == 1) batch.Refuse(TooLarge);
+            most = batch.Count / 2;
+        }
     }
 
     /// <summary>Ends the dormant state before the first user is stored. The saved copy tells the next start not to be open.</summary>

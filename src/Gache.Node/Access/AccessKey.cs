@@ -24,6 +24,19 @@ internal sealed class AccessKey(Router router, Func<IShard?> shard)
     private static readonly int KeySlot = Slot.Of(Key);
     private static readonly Permit Own = Grant.Open.For(Rights.None)!;
 
+    /// <summary>The feature level of this node's shard, or that of the key's shard if it is higher; 0 while the node starts.</summary>
+    public uint FeatureLevel => Math.Max(
+        shard()?.Status.FeatureLevel ?? 0,
+        router.Cluster is { } cluster && cluster.Map.OwnerOf(KeySlot).Shard is { IsNone: false } owner ? cluster.LevelOf(owner) : 0);
+
+    /// <summary>Finds the leader of the key: null for this node. Returns false if none is known at the moment.</summary>
+    public bool TryFindLeader(out ClusterPeer? leader)
+    {
+        SlotLeader? found = shard() is { } own ? router.Find(own, KeySlot) : null;
+        leader = found?.Peer;
+        return found is { Nowhere: null };
+    }
+
     /// <summary>Reads or writes the key. The caller does not continue on a thread of the replica, so it may write to the disk.</summary>
     /// <param name="request">A GET, which may wait for another revision, or a PUT with a condition.</param>
     /// <param name="late">Cancelled when the answer would come too late.</param>

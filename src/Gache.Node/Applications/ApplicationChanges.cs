@@ -40,9 +40,22 @@ internal sealed class ApplicationChanges(
     private static readonly Declined Unconfirmed = new(
         ProblemTable.Timeout, "the change is stored, but some shards did not confirm it in time. They apply it when they answer again");
 
+    private readonly Lock gate = new();
+    private (ulong Revision, Task<bool>? IsSpread) spreading;
+
     /// <summary>Returns the setting that brings the applications of a document to the shards; null if it would be too large.</summary>
-    public static ClusterSettings? SettingOf(AccessDocument document) =>
-        ApplicationTable.SettingOf(document.Applications.Select(static one => one.Options), document.Number);
+    /// <param name="document">The document.</param>
+    /// <param name="namesRemoved">False below <see cref="Store.Commands.FeatureGates.RemovedApplications"/>.</param>
+    public static ClusterSettings? SettingOf(AccessDocument document, bool namesRemoved)
+    {
+        int[] removing = [.. document.Applications.Where(static one => one.IsRemoved).Select(static one => one.Id)];
+        bool hasRemoved = removing.Length > 0 || document.Applications.Count < document.LastApplicationId;
+        int[] removed = namesRemoved && hasRemoved ? [document.LastApplicationId, .. removing] : [];
+        IEnumerable<ApplicationOptions> all = document.Applications.Select(static one => one.Options);
+
+        // An earlier version may have left no space for the removed ids.
+        return ApplicationTable.SettingOf(all, document.Number, removed) ?? ApplicationTable.SettingOf(all, document.Number);
+    }
 
     /// <summary>Adds an application. If one with this name has a password, it changes nothing, and refuses other options.</summary>
     /// <param name="caller">The client.</param>
@@ -55,7 +68,7 @@ internal sealed class ApplicationChanges(
 
         // The shards may outlive the document. They then still know its applications, or at least have their keys.
         int lastUsedId = (await usage.OfClusterAsync().ConfigureAwait(false)).Keys.DefaultIfEmpty().Max();
-        Application[] known = [.. ApplicationTable.None.After(live.Known.Cluster).All.Select(static one => new Application(one))];
+        Application[] known = [.. live.Applications.All.Select(static one => new Application(one))];
         return await StoreAsync(caller, Add, document => document.WithLost(known, lastUsedId)).ConfigureAwait(false);
 
         ChangedApplication Add(AccessDocument document)
@@ -121,6 +134,13 @@ internal sealed class ApplicationChanges(
         return (why is null, why);
     }
 
+    /// <summary>Returns true if the setting would still fit during the removal of all applications, so that none is refused.</summary>
+    private static bool Fits(AccessDocument document)
+    {
+        int[] removed = [document.LastApplicationId, .. document.Applications.Select(static one => one.Id)];
+        return ApplicationTable.SettingOf(document.Applications.Select(static one => one.Options), version: 0, removed) is not null;
+    }
+
     private static ChangedApplication Refuse(string why) => new(null, new Declined(ProblemTable.BodyMalformed, why));
 
     private Declined? WhyNoneCanBeAdded() =>
@@ -149,20 +169,38 @@ internal sealed class ApplicationChanges(
             if (after is null) return (null, declined);
             before = document.FindApplication(after.Name);
             AccessDocument next = document.With(after);
-            return SettingOf(next) is null
+            return !after.IsRemoved && !Fits(next)
                 ? (null, new Declined(ProblemTable.ValueTooLarge, "the options of all applications together are too long"))
                 : (next, null);
-        }).ConfigureAwait(false);
+        }, caller.Grant).ConfigureAwait(false);
         if (why is not null) return new(null, why);
         log.Changed(caller.Grant, caller.Address, before, after!);
+        return new(after, await SpreadOnceAsync(revision).ConfigureAwait(false) ? null : Unconfirmed);
+    }
 
+    /// <summary>Spreads a revision once for all changes that it has stored together.</summary>
+    private Task<bool> SpreadOnceAsync(ulong revision)
+    {
+        lock (gate)
+        {
+            if (spreading.Revision != revision || spreading.IsSpread is not { IsCompleted: false })
+                spreading = (revision, SpreadAsync(revision));
+
+            // Each waiter needs a task of its own. Those of a shared task would continue on threads that nobody has handed in.
+            return spreading.IsSpread!.ContinueWith(
+                static done => done.Result, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        }
+    }
+
+    /// <summary>Returns false if this node or some shard does not have a revision in time.</summary>
+    private async Task<bool> SpreadAsync(ulong revision)
+    {
         var body = new ByteWriter();
         body.WriteUInt64(revision);
         await nodes.AskAsync(NodeQuestion.AwaitUsers, body.WrittenMemory).ConfigureAwait(false);
         long began = router.Time.GetTimestamp();
-        bool isSpread = keeper.Revision >= revision
+        return keeper.Revision >= revision
             && await exchange.SpreadAsync(() => Timeout - router.Time.GetElapsedTime(began)).ConfigureAwait(false);
-        return new(after, isSpread ? null : Unconfirmed);
     }
 }
 

@@ -29,6 +29,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>Returns false while the node starts, and <see cref="HasJson"/> may still become true by itself.</summary>
     public Func<bool> KnowsSettings { get; init; } = static () => true;
 
+    /// <summary>Returns true if the application with this id is removed.</summary>
+    public Func<int, bool> IsRemoved { get; init; } = static _ => false;
+
     /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
     public Random Random { get; init; } = Random.Shared;
 

@@ -37,6 +37,8 @@ internal static class RedisErrors
     public static readonly RespError Late = new(ErrorKind.Overloaded, $"TRYAGAIN {LateDetail}");
     public static readonly RespError Starting = new(ErrorKind.Ordinary, "LOADING the node is starting");
 
+    public static readonly RespError ApplicationRemoved = Of(Declined.Of(Refusal.ApplicationRemoved));
+
     public static readonly RespError CrossSlot = new(
         ErrorKind.CrossShard,
         "CROSSSLOT Keys in request don't hash to the same slot, and their slots are in different shards. "

@@ -249,6 +249,7 @@ internal sealed class ShardRequest : StoreRequest
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
         try
         {
+            RefuseIfRemoved(call, keys, context);
             mustQueue = MustStandInLine(call, keys);
             List<DueItems>? due = FindDueItems(call, keys);
             if (!mustQueue && keys.Verdict == CommandEnd.Done) hasWatchedChanged = call.Execute(context);
@@ -297,6 +298,15 @@ internal sealed class ShardRequest : StoreRequest
         {
             HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged, Kinds = kinds, CreditChange = creditChange,
         };
+    }
+
+    /// <summary>A call may have waited since before the removal of its application. Nobody could delete the keys that it writes.</summary>
+    private void RefuseIfRemoved(CommandCall call, AppliedKeys keys, CommandContext context)
+    {
+        if (call.Commands is not [{ Database: >= Databases.Count and var database }, ..]) return;
+        if (keys.IsRefused || !Parts.IsRemoved(Databases.ApplicationOf(database))) return;
+        keys.Refuse(CommandEnd.Failed);
+        context.Refusal = RedisErrors.ApplicationRemoved;
     }
 
     private static bool IsReadWithoutScripts(CommandCall call)

@@ -155,6 +155,7 @@ internal static class ProblemTable
         RefusalCode.NotServed => SlotMoving,
         RefusalCode.MemberTooOld => MemberTooOld,
         RefusalCode.SlotsLeaving => SlotsBusy,
+        RefusalCode.ApplicationRemoved => Forbidden,
         _ => Fault,
     };
 }

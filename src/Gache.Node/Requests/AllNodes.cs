@@ -81,6 +81,9 @@ internal enum NodeQuestion : byte
     /// <summary>Forgets the entries of ACL LOG.</summary>
     ResetAclLog = 74,
 
+    /// <summary>Waits for a turn to change the users, or ends one.</summary>
+    ChangeTurn = 75,
+
     /// <summary>Reads or deletes the cursor of an aggregation, if the node has it.</summary>
     UseCursor = 80,
 

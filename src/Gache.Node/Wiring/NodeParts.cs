@@ -17,6 +17,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -25,6 +26,7 @@ namespace Gache.Node.Wiring;
 /// <summary>The parts of a node with which every protocol serves its clients.</summary>
 internal class NodeParts
 {
+    private readonly AccessKey accessKey;
     private volatile IShard? shard;
     private volatile Func<NodeWatches>? watches;
     private volatile Action? stopWatches;
@@ -58,6 +60,7 @@ internal class NodeParts
             Renamed = settings.Renamed,
             HasJson = () => HasJson,
             KnowsSettings = () => KnowsSettings,
+            IsRemoved = application => Live!.Applications.IsRemoved(application),
             Clock = timer.ExactClock,
             Random = runtime.Random,
             Top = Top,
@@ -78,11 +81,13 @@ internal class NodeParts
             ShowsKeys = () => Access is null, // a node may get its first password while it runs
         };
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
+        accessKey = new AccessKey(Router, () => Shard);
         var keeper = new AccessKeeper(settings.Access, settings.Access?.Time ?? settings.Time, log)
         {
             HasPassword = settings.Passwords is not null,
             IsJoinable = settings.IsJoinable,
             IsDormant = !settings.HasLogins,
+            Turns = new ChangeTurns(Router, AllNodes, accessKey),
         };
         keeper.Changed += () => settings.RequiredPasswords?.Restrict(keeper.Rules?.Document.PasswordRules);
         Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time) { IsProtected = settings.IsProtected };
@@ -198,7 +203,7 @@ internal class NodeParts
     public void KeepAccess(ISavedAccess? saved)
     {
         if (Settings.ConfiguredUsers is { } configured) Logins.Keeper.Start(configured.AskAsync, configured);
-        else Logins.Keeper.Start(new AccessKey(Router, () => Shard).AskAsync, saved);
+        else Logins.Keeper.Start(accessKey.AskAsync, saved);
     }
 
     /// <summary>Returns the alarms that neither the shard nor the cluster raises.</summary>
@@ -213,7 +218,9 @@ internal class NodeParts
 
     private void FollowApplications(AccessDocument document)
     {
-        if (document.LastApplicationId > 0 && ApplicationChanges.SettingOf(document) is { } setting) Live.Merge(setting);
+        if (document.LastApplicationId == 0) return;
+        bool namesRemoved = accessKey.FeatureLevel >= FeatureGates.RemovedApplications;
+        if (ApplicationChanges.SettingOf(document, namesRemoved) is { } setting) Live.Merge(setting);
     }
 
     private void Use(SettingValues values)

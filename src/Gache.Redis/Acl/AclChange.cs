@@ -30,14 +30,18 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         Invocation command = session.InvocationOf(server.Rows.Find("ACL"u8)!, args);
         Permit? permit = RedisLogin.Authorize(grant, command, out RespError? error);
         error ??= session.Login.ErrorOfRole(Rights.Admin); // again, because only now is there a permit that ends with the right
-        if (error is not null || !await server.UserChanges.EnterAsync(0, session.Deadline.LeftToStart, []).ConfigureAwait(false))
+        bool usesFile = args.Is(1, "SAVE"u8) || args.Is(1, "LOAD"u8);
+        if (error is null && usesFile && !await server.AclFileUse.EnterAsync(0, session.Deadline.LeftToStart, []).ConfigureAwait(false))
+            error = RedisErrors.Late;
+
+        if (error is not null)
         {
-            reply.Error(error ?? RedisErrors.Late);
+            reply.Error(error);
             return;
         }
 
         ulong revision = 0;
-        server.UserChanger = session;
+        session.IsChangingUsers = true;
         try
         {
             await server.Router.Yield(); // files must not hold the socket's thread
@@ -46,8 +50,8 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         }
         finally
         {
-            server.UserChanger = null;
-            server.UserChanges.Leave(0);
+            session.IsChangingUsers = false;
+            if (usesFile) server.AclFileUse.Leave(0);
         }
 
         session.HasKilledItself |= RevokedClients.IsRevoked(session);
@@ -78,7 +82,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
             if (next is null) return (null, new Declined(ProblemTable.BodyMalformed, fault!));
             (before, after) = (document, next);
             return (next == document ? null : next, null);
-        }).ConfigureAwait(false);
+        }, grant).ConfigureAwait(false);
         if (why is null) server.AccessLog?.Changed(grant, session.Details.Address, before, after);
         if (why is null && !removes && (loads || texts[0] == Passwords.DefaultUser)) why = ReplacePassword(after);
         if (why is null) KeepUser(grant, before, after);

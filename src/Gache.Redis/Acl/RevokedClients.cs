@@ -12,7 +12,7 @@ internal static class RevokedClients
     public static void Disconnect(RedisHost server)
     {
         foreach ((_, RedisSession session) in server.Sessions)
-            if (session != server.UserChanger && IsRevoked(session)) session.Connection.Abort();
+            if (!session.IsChangingUsers && IsRevoked(session)) session.Connection.Abort();
     }
 
     /// <summary>Returns true if a client must be disconnected.</summary>

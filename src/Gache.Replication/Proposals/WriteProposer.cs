@@ -176,6 +176,9 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         return (limits.Decide(cost, indexedInBatchBytes), Math.Max(0, cost.IndexedBytes ?? 0));
     }
 
+    private bool IsOfRemovedApplication(byte[] command) => state.Settings.Applications is { HasRemovals: true } applications
+        && applications.IsRemoved(Databases.ApplicationOf(Command.KeyOf(command).Span));
+
     private Refusal? RefusalOf(WriteOperation write, CommandEnd admission)
     {
         if (write.Abandoned.IsCancellationRequested) return Refusals.DeadlineInQueue;
@@ -183,6 +186,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         if (isOtherTerm && !Planted.Is(PlantedFault.WriteProposedInLaterTerm)) return Refusals.OtherTerm;
         if (state.Closed.Contains(write.Ticket.Id, write.Ticket.Term)) return Refusals.Closed;
         if (write.Waiting is { IsLost: true } or WaitingWrite { Permit.Ended.IsCancellationRequested: true }) return Refusals.ClientGone;
+        if (IsOfRemovedApplication(write.Command)) return Refusal.ApplicationRemoved;
         if (admission is CommandEnd.NoBacklogMemory or CommandEnd.NoIndexSpace && !space.IsFull) return Refusal.OfLimit(admission);
         if (admission != CommandEnd.Done) return space.DescribeShortage() ?? Refusal.OfLimit(admission);
         if (write.IsKeyed && !space.AdmitsAnswer(write.Command, writes.Proposed.Keyed)) return Refusals.IdempotencyFull;

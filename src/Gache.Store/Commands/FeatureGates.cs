@@ -22,6 +22,12 @@ public static class FeatureGates
     /// <summary>The long members of a sorted set have labels, which keep them in order. A peer without this cannot read them.</summary>
     public const uint LabeledMembers = 11;
 
+    /// <summary>The table of applications says which ids are removed, so that leaders refuse their commands.</summary>
+    public const uint RemovedApplications = 11;
+
+    /// <summary>A node asks for a turn before it changes the users. A peer without this does not know the question.</summary>
+    public const uint ChangeTurns = 11;
+
     /// <summary>A leader raises old data by itself. A peer without this may run a shard below the oldest level.</summary>
     public const uint RaisesOldData = 11;
 

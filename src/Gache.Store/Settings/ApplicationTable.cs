@@ -39,15 +39,23 @@ public sealed record ApplicationOptions(int Id, string Name)
 /// <summary>The options of all applications: the value of <see cref="SettingId.Applications"/>, with a line for each.</summary>
 /// <remarks>
 /// Nodes derive it from the list of users, which only one shard has. Its version is the number of that list, so the newest one wins.
+/// Once an application is removed, a last line follows: <c>removed</c>, the highest id so far, and the ids whose removal is under way.
+/// An id up to the highest one without a line of its own is removed, too.
 /// </remarks>
 public sealed class ApplicationTable
 {
+    private const string RemovedMark = "removed";
+
     private readonly Dictionary<int, ApplicationOptions> byId = [];
+    private readonly HashSet<int> removing = [];
+    private readonly int lastId; // 0 if no application was removed
 
     private ApplicationTable(string? text)
     {
         Text = text;
-        foreach (ApplicationOptions one in (text ?? "").Split('\n').Select(ApplicationOptions.Parse).OfType<ApplicationOptions>())
+        string[] lines = (text ?? "").Split('\n');
+        if (lines[^1].Split(' ') is [RemovedMark, var last, .. var ids]) (lastId, removing) = (IdIn(last), [.. ids.Select(IdIn)]);
+        foreach (ApplicationOptions one in lines.Select(ApplicationOptions.Parse).OfType<ApplicationOptions>())
         {
             byId[one.Id] = one;
             if (one.Events.AreOn()) AllEvents |= one.Events;
@@ -67,15 +75,22 @@ public sealed class ApplicationTable
     /// <summary>True if some application has keys that may be evicted.</summary>
     public bool HasCaches { get; }
 
+    /// <summary>True if <see cref="IsRemoved"/> is true for some id.</summary>
+    public bool HasRemovals => lastId > 0;
+
     /// <summary>The notifications that any application wants.</summary>
     internal KeyEvents AllEvents { get; }
 
     private string? Text { get; }
 
     /// <summary>Returns the setting for some applications; null if it would be too large.</summary>
-    public static ClusterSettings? SettingOf(IEnumerable<ApplicationOptions> all, ulong version)
+    /// <param name="all">The applications.</param>
+    /// <param name="version">The number of the list of users.</param>
+    /// <param name="removed">The highest id so far, and then the ids whose removal is under way; empty if none was ever removed.</param>
+    public static ClusterSettings? SettingOf(IEnumerable<ApplicationOptions> all, ulong version, params int[] removed)
     {
-        string text = string.Join('\n', all);
+        IEnumerable<string> lines = all.Select(static one => one.ToString());
+        string text = string.Join('\n', removed is [] ? lines : lines.Append($"{RemovedMark} {string.Join(' ', removed)}"));
         bool fits = System.Text.Encoding.UTF8.GetByteCount(text) <= ClusterSettings.MaxValueBytes;
         return fits ? ClusterSettings.None.WithText(SettingId.Applications, text, version) : null;
     }
@@ -83,10 +98,15 @@ public sealed class ApplicationTable
     /// <summary>Returns the options of an application; null if the table lacks it.</summary>
     public ApplicationOptions? Find(int id) => byId.GetValueOrDefault(id);
 
+    /// <summary>Returns true from the beginning of an application's removal on. An id that is too new for the table is not.</summary>
+    public bool IsRemoved(int id) => id > 0 && id <= lastId && (removing.Contains(id) || !byId.ContainsKey(id));
+
     /// <summary>Returns the table in some settings. That is this object if they have the same.</summary>
     public ApplicationTable After(ClusterSettings settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
         return settings.TextOf(SettingId.Applications) is var text && text == Text ? this : new(text);
     }
+
+    private static int IdIn(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) ? id : 0;
 }

@@ -145,6 +145,7 @@ public sealed partial class ContractTests
                 bool isOfPuts = refusal is RefusalCode.DiskFull or RefusalCode.MemoryFull;
                 bool isOfReads = refusal is RefusalCode.RevisionNotReached;
                 if (refusal is RefusalCode.MemberTooOld or RefusalCode.SlotsLeaving) continue; // only for transactions and upgrades
+                if (refusal is RefusalCode.ApplicationRemoved) continue; // the key API has no applications
                 if ((isOfReads && method is not ("GET" or "HEAD")) || (isOfWrites && method is "GET" or "HEAD") || (isOfPuts && method is not ("POST" or "PUT"))) continue; // these operations never answer so
                 node.Shard.Refusal = new Refusal(refusal, "a reason");
                 document.Allows(Key, method, await node.AskAsync(method, "/key/a"));

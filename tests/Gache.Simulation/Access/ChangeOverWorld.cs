@@ -129,7 +129,7 @@ internal sealed class ChangeOverWorld
     {
         if (host.Logins?.Keeper is not { } keeper) return;
         (_, Declined? why) = await keeper.ChangeAsync(
-            document => (document.With("app", UserOf("on >p ~app* +get")).With(Passwords.DefaultUser, UserOf("off")), null), signs)
+            document => (document.With("app", UserOf("on >p ~app* +get")).With(Passwords.DefaultUser, UserOf("off")), null), signs: signs)
             .ConfigureAwait(false);
         if (why is null && stored is not null) backups.Add(stored);
     }

@@ -110,7 +110,7 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
                 (after, Declined? declined) = change(before = document);
                 return (after, declined);
             },
-            signs).ConfigureAwait(false);
+            ConnectionLogin.Of(context).Grant, signs).ConfigureAwait(false);
         string address = context.Connection.RemoteIpAddress?.ToString() ?? "unknown";
         if (why is null) log()?.Changed(ConnectionLogin.Of(context).Grant ?? Grant.Open, address, before!, after!);
 
