@@ -29,7 +29,7 @@ public static class CommandTable
     private static readonly CommandIndex<CommandRow> Index = new( // after All
     [
         .. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, Imports.Row, .. StoredScripts.All, .. StoredLibraries.All,
-        ShardFlushCommand.CheckRow,
+        ShardFlushCommand.CheckRow, ShardFlushCommand.QueuedRow,
         .. StoredCatalog.All, SearchPart.Row, DocumentRemoval.Row, HashAddition.Row,
         .. DocumentWrite.Rows,
     ]);

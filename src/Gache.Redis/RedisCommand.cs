@@ -50,6 +50,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>True if a transaction may have the command all the same. The leader then runs it as a script's command.</summary>
     public bool IsScriptInTransaction { get; init; }
 
+    /// <summary>True for a flush. A transaction may have it, too. See <see cref="Keyspace.FlushCommands"/>.</summary>
+    public bool Flushes { get; init; }
+
     /// <summary>For a command with both kinds of answers: returns true if these arguments need <see cref="Later"/>.</summary>
     public Func<RespArgs, bool>? WaitsIf { get; init; }
 

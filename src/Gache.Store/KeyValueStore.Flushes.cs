@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
-using Gache.Store.Commands;
+using Gache.Store.Changes;
 using Gache.Store.Effects;
 using Gache.Store.Flushes;
 using Gache.Store.Scans;
@@ -21,11 +21,42 @@ public sealed partial class KeyValueStore
     /// <summary>True while flushed keys wait for their deletion. Each time entry then deletes a slice of them.</summary>
     public bool HasFlushedKeys => table.Flushed.Exist;
 
+    /// <summary>Returns true while flushed keys of a database wait for their deletion.</summary>
+    public bool HasFlushedKeysIn(int database) => table.Flushed.KeysOf(database) > 0;
+
     /// <summary>Returns the databases of a flush that have records, flushed or not. Database 0 always counts.</summary>
     internal int[] DatabasesWithRecords(DatabaseFlush flush) =>
     [
         .. Enumerable.Range(flush.First, flush.Last - flush.First + 1).Where(one => one == 0 || table.Reserved.KeysOf(one) > 0),
     ];
+
+    /// <summary>Returns the tombstone that a slot has after a flush at this revision. The slot must have keys of the databases.</summary>
+    /// <remarks>Other databases keep their place in it. The sweep of a database that is flushed again begins anew.</remarks>
+    internal FlushTombstone TombstoneAfter(DatabaseFlush flush, int[] databases, int slot, int sliceWork)
+    {
+        FlushTombstone? old = table.Flushed.TombstoneOf(slot);
+        List<FlushedDatabase> flushed = [];
+        foreach (FlushedDatabase other in old?.Flushed ?? [])
+            if (!flush.Covers(other.Database)) flushed.Add(other);
+
+        byte[] after = flushed.Count > 0 && flushed[0] == old!.Flushed[0] ? old.After : [];
+        foreach (int database in databases)
+        {
+            if (table.KeysIn(database, slot) is > 0 and long count)
+                flushed.Add(new(database, Revision, count, table.ExpiringKeysIn(database, slot)));
+        }
+
+        return new FlushTombstone(sliceWork, after, [.. flushed]);
+    }
+
+    /// <summary>Lists the slots of a flush that have keys of the databases, flushed or not.</summary>
+    internal IEnumerable<int> SlotsWithRecords(DatabaseFlush flush, int[] databases) => flush.Slots.Slots.Where(slot =>
+    {
+        foreach (int database in databases)
+            if (table.KeysIn(database, slot) > 0) return true;
+
+        return false;
+    });
 
     private void Flush(DatabaseFlush flush)
     {
@@ -50,37 +81,19 @@ public sealed partial class KeyValueStore
     {
         int[] databases = DatabasesWithRecords(flush);
         var keys = new ReadOnlyMemory<byte>[MaxExpected];
-        List<FlushedDatabase> flushed = [];
-        foreach (int[] slots in flush.Slots.Slots.Where(HasKeys).Chunk(MaxExpected))
+        foreach (int[] slots in SlotsWithRecords(flush, databases).Chunk(MaxExpected))
         {
             for (int i = 0; i < slots.Length; i++) keys[i] = FlushTombstone.KeyIn(slots[i]);
             Expect(keys.AsSpan(0, slots.Length), slots, areWritten: true);
-            foreach (int slot in slots) AddTombstone(slot);
+            foreach (int slot in slots)
+            {
+                Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} flushes a slot that this shard does not serve");
+                PutTombstone(slot, TombstoneAfter(flush, databases, slot, sliceWork));
+            }
         }
 
-        bool HasKeys(int slot)
-        {
-            foreach (int database in databases)
-                if (table.Reserved.KeysOf(database, slot) > 0) return true;
-
-            return false;
-        }
-
-        // Other databases keep their place in the slot's tombstone. The sweep of a database that is flushed again begins anew.
-        void AddTombstone(int slot)
-        {
-            Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} flushes a slot that this shard does not serve");
-            FlushTombstone? old = table.Flushed.TombstoneOf(slot);
-            flushed.Clear();
-            foreach (FlushedDatabase other in old?.Flushed ?? [])
-                if (other.Database < flush.First || other.Database > flush.Last) flushed.Add(other);
-
-            byte[] after = flushed.Count > 0 && flushed[0] == old!.Flushed[0] ? old.After : [];
-            foreach (int database in databases)
-                if (table.Reserved.KeysOf(database, slot) is > 0 and long count) flushed.Add(new(database, Revision, count));
-
-            PutTombstone(slot, new FlushTombstone(sliceWork, after, [.. flushed]));
-        }
+        foreach (int database in databases.Where(HasFlushedKeysIn))
+            foreach (IChangeObserver observer in observers ?? []) observer.Flushed(database, flush.Slots);
     }
 
     /// <summary>Deletes a slice of the flushed keys, from the lowest slot on.</summary>
@@ -110,7 +123,7 @@ public sealed partial class KeyValueStore
         while (tombstone.Flushed[0].Keys > 0)
         {
             SeekNext(ref cursor, slot, prefix, after);
-            if (!cursor.IsAtPrefix(prefix)) return []; // a torn import has brought the tombstone without the removals before it
+            if (!FindMatch(ref cursor, slot, prefix)) return []; // a torn import has brought the tombstone without the removals before it
             BlockRecord record = cursor.Record;
             bool isFlushed = table.Flushed.Contains(slot, record) || Planted.Is(PlantedFault.SweepDeletesNewKeys);
             work -= (record.IsHead ? WorkOfFlushedHead : 1) + ((record.Key.Length + record.ValueLength) / FlushedBytesOfWork);
@@ -123,8 +136,15 @@ public sealed partial class KeyValueStore
     }
 
     /// <summary>Deletes a flushed key. Observers are told, but Redis has no notification for it.</summary>
-    private void DeleteFlushed(int slot, ReadOnlySpan<byte> key) =>
-        Write(slot, new CommandView(CommandKind.Delete, 0, key, default), notifies: false);
+    private void DeleteFlushed(int slot, ReadOnlySpan<byte> key)
+    {
+        DropItemsOf(slot, key);
+        table.Remove(slot, key);
+        Revision++;
+        NoteChange(slot, key);
+        var change = new KeyChange(KeyChangeKind.Delete, slot, key, value: default, Revision) { WasFlushed = true };
+        foreach (IChangeObserver observer in observers ?? []) observer.KeyChanged(change);
+    }
 
     private void PutTombstone(int slot, FlushTombstone tombstone)
     {
@@ -168,12 +188,13 @@ public sealed partial class KeyValueStore
         var cursor = default(BlockCursor);
         cursor.SeekFrom(table.Blocks, slot, ReservedKeys.Flush);
         if (!cursor.IsAtPrefix(ReservedKeys.Flush)) return null;
-        var tombstone = FlushTombstone.Parse(cursor.Record.Value);
+        FlushTombstone? tombstone = FlushTombstone.Parse(cursor.Record.Value);
+        Invariant.Holds(tombstone is not null, "the tombstone of a flush cannot be read");
         foreach (ref FlushedDatabase one in tombstone.Flushed.AsSpan())
         {
             ReadOnlySpan<byte> prefix = Databases.PrefixOf(one.Database);
-            for (cursor.SeekFrom(table.Blocks, slot, prefix); cursor.IsAtPrefix(prefix); cursor.MoveNext())
-                if (cursor.Record.Revision <= one.Revision) one.Keys++;
+            for (cursor.SeekFrom(table.Blocks, slot, prefix); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
+                if (cursor.Record.Revision <= one.Revision) one.Count(cursor.Record, 1);
         }
 
         return tombstone;

@@ -68,7 +68,7 @@ public sealed partial class KeyValueStore
         {
             if (!query.Slots.Contains(slot) || !MayScan(slot, query.Without)) continue;
             read.Add(slot);
-            if (!firsts.TryFind(slot, out BlockRecord first)) continue;
+            if (!firsts.TryFind(slot, out BlockRecord first) || HasOnlyFlushedKeys(slot, query.Prefix.Span)) continue;
             if (ReservedKeys.IsReserved(first.Key) && !TryPassReserved(slot, query.Prefix.Span, ref first)) continue;
             if (!IsWanted(first, query)) continue;
             matches++;

@@ -50,7 +50,7 @@ public sealed partial class KeyValueStore
 
             if (firsts.SearchedBlocks >= ScanQuery.MaxBlocksOfPage) return Page(ScanEnd.Bound, after);
             if (!firsts.TryFind(slot, out BlockRecord first) || !first.Key.StartsWith(query.Prefix.Span)) continue;
-            if (HasFlushedKeys && Databases.Of(query.Prefix.Span) is > 0 and int database && KeyCountOf(slot, database) == 0) continue;
+            if (HasOnlyFlushedKeys(slot, query.Prefix.Span)) continue;
             if (slotsLeft-- == 0) return Page(ScanEnd.Bound, after);
 
             var cursor = default(BlockCursor);
@@ -126,9 +126,7 @@ public sealed partial class KeyValueStore
         SlotSet counted = ownership.Served();
         counted.Keep(query.Slots);
         if (without is not null) counted.Keep(without.Complement());
-        ReservedCounts reserved = table.Reserved;
-        if (counted.Count == Slot.Count)
-            return new(query.Database == 0 ? KeyCount - reserved.KeysOf(ReservedCounts.All) : KeyCountIn(query.Database), counted);
+        if (counted.Count == Slot.Count) return new(KeyCountIn(query.Database), counted);
 
         long keys = 0;
         foreach (int slot in counted.Slots) keys += KeyCountOf(slot, query.Database);
@@ -138,9 +136,7 @@ public sealed partial class KeyValueStore
     /// <summary>Returns the number of keys that a database has in a slot.</summary>
     /// <param name="slot">0 to 16,383.</param>
     /// <param name="database">Any database.</param>
-    public long KeyCountOf(int slot, int database) => database == 0
-        ? table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.All, slot)
-        : table.Reserved.KeysOf(database, slot) - table.Flushed.KeysOf(database, slot);
+    public long KeyCountOf(int slot, int database) => table.KeysIn(database, slot) - table.Flushed.KeysOf(database, slot);
 
     /// <summary>The number of keys in all databases. People see this one.</summary>
     /// <remarks><see cref="KeyCount"/> also includes gache's own keys, and flushed ones.</remarks>
@@ -155,22 +151,21 @@ public sealed partial class KeyValueStore
     /// <param name="application">The application whose databases are wanted; 0 for those of ordinary users.</param>
     public IReadOnlyList<DatabaseSize> DatabaseSizes(int application = 0)
     {
-        ReservedCounts reserved = table.Reserved;
         var sizes = new List<DatabaseSize>(1);
-        if (application == 0 && KeyCount - reserved.KeysOf(ReservedCounts.All) is var keys and > 0)
-            sizes.Add(new DatabaseSize(0, keys, ExpiringKeyCount - reserved.ExpiringOf(ReservedCounts.All)));
-
-        for (int database = Math.Max(1, Databases.Of(application, 0)); Databases.ApplicationOf(database) == application; database++)
+        for (int database = Databases.Of(application, 0); Databases.ApplicationOf(database) == application; database++)
         {
-            long live = KeyCountIn(database); // flushed keys count as expiring until they are deleted
-            if (live > 0) sizes.Add(new DatabaseSize(database, live, Math.Min(live, reserved.ExpiringOf(database))));
+            if (KeyCountIn(database) is > 0 and long keys)
+                sizes.Add(new DatabaseSize(database, keys, table.ExpiringKeysIn(database) - table.Flushed.ExpiringOf(database)));
         }
 
         return sizes;
     }
 
-    /// <summary>Returns the number of keys in a database above 0.</summary>
-    private long KeyCountIn(int database) => table.Reserved.KeysOf(database) - table.Flushed.KeysOf(database);
+    private long KeyCountIn(int database) => table.KeysIn(database) - table.Flushed.KeysOf(database);
+
+    /// <summary>Returns true if a scan can skip a slot, because all its keys in the database of a prefix are flushed.</summary>
+    private bool HasOnlyFlushedKeys(int slot, ReadOnlySpan<byte> prefix) =>
+        HasFlushedKeys && Databases.Of(prefix) is var database and not Databases.None && KeyCountOf(slot, database) == 0;
 
     /// <summary>Returns the sizes of the applications that have keys, by their ids.</summary>
     public IReadOnlyDictionary<int, ApplicationSize> ApplicationSizes() => table.Applications.Ids.Any()

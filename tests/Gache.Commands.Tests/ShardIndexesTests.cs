@@ -2,6 +2,7 @@ using System.Text;
 using Gache.Commands.Indexes;
 using Gache.Search;
 using Gache.Store.Changes;
+using Gache.Store.Effects;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -177,6 +178,36 @@ public sealed class ShardIndexesTests : IDisposable
         keys.Store.BeginRead();
         Assert.True(index.IsReadyFor(query, SlotSet.All, later));
         Assert.Equal(isOverdue, keys.Store.HasFoundOverdue(() => later));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void No_search_finds_a_flushed_key_and_the_sweep_holds_no_write(bool isOfAllSlots)
+    {
+        Fill(new());
+        Finish(limitBytes: 1 << 30);
+        (string kept, SlotSet slots) = (Search(2), SlotSet.Of(0, Slot.Count - 1));
+        if (!isOfAllSlots) slots.Remove(Slot.Of("key2"u8));
+        var flush = new Rehearsal(keys.Store, 64 << 10) { IsLong = true, FlushedAtOnce = 100 };
+        flush.Begin(keys.Now);
+        flush.BeginCommand(0, null);
+        Assert.Equal(FlushEnd.Deferred, flush.Flush(new DatabaseFlush(0, 0, slots), out _, out _));
+        flush.EndCommand(out _);
+        keys.Apply(Assert.Single(flush.End()));
+        if (!isOfAllSlots)
+        {
+            Assert.Equal($":{(int)PartOutcome.NotReady}\r\n", Search(1));
+            Finish(limitBytes: 1 << 30);
+        }
+
+        keys.Ask("HSET key3 t v3");
+        Assert.Equal(Search(Documents), Search(1));
+        Assert.Equal(isOfAllSlots ? Search(Documents) : kept, Search(2));
+        while (keys.Store.HasFlushedKeys) keys.Pass(1, 1);
+        keys.Store.Indexes!.Work(IndexWork.None);
+        Assert.False(keys.Store.Indexes.AreBehind);
+        Assert.Contains("key3", Search(3), StringComparison.Ordinal);
     }
 
     [Fact]

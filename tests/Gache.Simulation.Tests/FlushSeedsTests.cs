@@ -19,6 +19,16 @@ public class FlushSeedsTests
     public void A_flush_is_atomic_and_keeps_later_writes_through_faults_and_moves(Features layout) =>
         PlayedSeeds.Play(Of(layout), 2).HaveEach(5, RedisCounts.Flushes, RedisCounts.ReadsBesideSweeps);
 
+    [Theory]
+    [InlineData(Features.None)]
+    [InlineData(Features.Shards)]
+    public void So_is_a_flush_of_database_0_and_one_in_a_transaction(Features layout)
+    {
+        WorldOptions options = Of(layout);
+        PlayedSeeds.Play(options with { FlushesDatabase0 = true, Workload = options.Workload with { Clients = 0 } }, 2)
+            .HaveEach(5, RedisCounts.Flushes, RedisCounts.ReadsBesideSweeps);
+    }
+
     [Fact]
     public void Reads_under_leases_miss_no_flush() =>
         PlayedSeeds.Play(LeaseSeedsTests.OfFollowers(seed: 0) with { HasLargeFlushes = true }, 2)

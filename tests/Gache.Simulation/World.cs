@@ -122,6 +122,9 @@ public sealed class World
     /// <inheritdoc cref="WorldOptions.HasLargeFlushes"/>
     internal bool HasLargeFlushes => options.HasLargeFlushes;
 
+    /// <inheritdoc cref="WorldOptions.FlushesDatabase0"/>
+    internal bool FlushesDatabase0 => options.FlushesDatabase0;
+
     /// <inheritdoc cref="WorldOptions.HasApplications"/>
     internal bool HasApplications => options.HasApplications;
 

@@ -84,6 +84,9 @@ public sealed record WorldOptions
     /// <summary>True if clients use a database whose flushes take many entries. It excludes <see cref="Features.Commands"/>.</summary>
     internal bool HasLargeFlushes { get; init; }
 
+    /// <summary>True if those clients begin in database 0, and also flush in transactions. No other client may use that database.</summary>
+    internal bool FlushesDatabase0 { get; init; }
+
     /// <summary>True if an operator adds and removes applications, whose clients use the same names. It needs a password.</summary>
     internal bool HasApplications { get; init; }
 

@@ -122,27 +122,27 @@ public sealed class PastReplay : IDisposable
     private void TakeEntry(ulong term, ReadOnlySpan<byte> command)
     {
         bool isPart = !command.IsEmpty && EffectsEntry.FollowingOf(command) > 0;
+        ulong before = Store.AppliedIndex + (ulong)(term == lastTerm ? 0 : parts.Count); // the last index outside the entry's group
         if (term != lastTerm || !isPart)
         {
-            foreach (byte[] part in parts) Apply(term == lastTerm ? part : []);
+            foreach (byte[] part in parts) Apply(term == lastTerm ? part : [], before);
             parts.Clear();
         }
 
         lastTerm = term;
         if (isPart) parts.Add(command.ToArray());
-        else Apply(command);
+        else Apply(command, before);
     }
 
-    private void Apply(ReadOnlySpan<byte> command)
+    private void Apply(ReadOnlySpan<byte> command, ulong before)
     {
-        ulong before = Store.AppliedIndex;
         if (command.IsEmpty)
         {
-            Store.ApplyNothing(before + 1);
+            Store.ApplyNothing(Store.AppliedIndex + 1);
             return;
         }
 
-        Store.Apply(before + 1, command);
+        Store.Apply(Store.AppliedIndex + 1, command);
         if (deletions.BegunBy(command) is { } deletion)
         {
             string owner = deletion.Application == 0 ? "" : Store.Applications.Find(deletion.Application)?.Name ?? "?";

@@ -145,7 +145,25 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     }
 
     /// <inheritdoc/>
-    public void KeyChanged(in KeyChange change) => KeyTouched(change.Slot, change.Key);
+    public void KeyChanged(in KeyChange change)
+    {
+        if (!change.WasFlushed) KeyTouched(change.Slot, change.Key);
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>An index that loses all documents begins anew. So neither searches nor writes wait for the removal of each.</remarks>
+    public void Flushed(int database, SlotSet slots)
+    {
+        if (database != 0) return;
+        hasChanges = true;
+        bool isWholeShard = Served.Except(slots).Count == 0;
+        for (int i = 0; i < indexes.Count; i++)
+        {
+            LiveIndex old = indexes[i];
+            if (isWholeShard) indexes[i] = new(old.Definition, store, documents) { IsAllowed = old.IsAllowed, WasBuilt = old.WasBuilt };
+            foreach (int slot in isWholeShard ? [] : slots.Slots) old.MarkRemoved(slot);
+        }
+    }
 
     /// <inheritdoc/>
     public void KeyTouched(int slot, ReadOnlySpan<byte> key)

@@ -1,17 +1,30 @@
 using System.Globalization;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
 
 namespace Gache.Commands.Types;
 
-/// <summary>One shard's part of <c>FLUSHDB</c> or <c>FLUSHALL</c>. Only nodes send these commands, and always alone.</summary>
+/// <summary>One shard's part of <c>FLUSHDB</c> or <c>FLUSHALL</c>. Only nodes send these commands.</summary>
 /// <remarks>
 /// The argument is a <see cref="DatabaseFlush"/>. The reply has the shard's part, and a number of keys. A third element says that
 /// flushed keys still wait for their deletion.
 /// </remarks>
 public static class ShardFlushCommand
 {
-    /// <summary>The row of the flush.</summary>
+    /// <summary>The error of a transaction that flushes below <see cref="FeatureGates.FlushInTransaction"/>.</summary>
+    public static RespError NeedsUpgrade { get; } = new(
+        ErrorKind.FeatureLevel, "ERR a flush inside MULTI needs a newer feature level. Upgrade all nodes, then run gache cluster upgrade");
+
+    /// <summary>The error of a transaction whose flush needs another shard.</summary>
+    public static RespError SpansShards { get; } = new(
+        ErrorKind.CrossShard,
+        "CROSSSLOT a transaction runs on one shard, but its flush covers slots of another. Send FLUSHDB and FLUSHALL outside MULTI");
+
+    /// <summary>The row of a flush inside a transaction. Its reply is the number of removed keys.</summary>
+    internal static CommandRow QueuedRow { get; } = RowOf("FLUSH.QUEUED", KeyAccess.Write, FlushInTransaction);
+
+    /// <summary>The row of a flush that runs alone.</summary>
     internal static CommandRow Row { get; } = RowOf("FLUSH.SHARD", KeyAccess.Write, Flush);
 
     /// <summary>The row that asks whether the flushed keys are deleted.</summary>
@@ -19,6 +32,9 @@ public static class ShardFlushCommand
 
     /// <summary>Returns the command for the shard of a flush's first slot.</summary>
     public static Invocation Of(DatabaseFlush flush) => new(Row, RespArgs.Of("FLUSH.SHARD"u8.ToArray(), flush.Encode()));
+
+    /// <summary>Returns the command for a transaction. That is refused unless its shard serves all slots of the flush.</summary>
+    public static Invocation QueuedOf(DatabaseFlush flush) => new(QueuedRow, RespArgs.Of("FLUSH.QUEUED"u8.ToArray(), flush.Encode()));
 
     /// <summary>Returns the command that asks the shard of a flush's first slot whether it has deleted the flushed keys.</summary>
     public static Invocation CheckOf(DatabaseFlush flush) => new(CheckRow, RespArgs.Of("FLUSH.CHECK"u8.ToArray(), flush.Encode()));
@@ -44,6 +60,14 @@ public static class ShardFlushCommand
     {
         FlushEnd end = ((Rehearsal)context.Stored).Flush(DatabaseFlush.Parse(args.Span(1))!, out DatabaseFlush own, out long keys);
         Reply(context, own, end == FlushEnd.NotDone ? null : keys, isSweeping: end == FlushEnd.Deferred);
+    }
+
+    private static void FlushInTransaction(CommandContext context, in RespArgs args)
+    {
+        (var keys, DatabaseFlush flush) = ((Rehearsal)context.Stored, DatabaseFlush.Parse(args.Span(1))!);
+        if (keys.ReachAllSlots(out _).FeatureLevel < FeatureGates.FlushInTransaction) context.Refuse(NeedsUpgrade);
+        else if (flush.Slots.Except(keys.ServedSlots()).Count > 0) context.Refuse(SpansShards);
+        else context.Reply.Number(keys.FlushInTransaction(flush));
     }
 
     private static void Check(CommandContext context, in RespArgs args)

@@ -6,6 +6,7 @@ using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Redis.Acl;
+using Gache.Redis.Keyspace;
 using Gache.Redis.Scripts;
 using Gache.Replication.Node;
 using Gache.Store;
@@ -124,13 +125,14 @@ internal static class TransactionCommands
     {
         if (queue.Calls.Count + session.Watch.Count + (queue.Bytes / 1_024) > SmallCount) await session.Host.Router.Yield();
         RespError? error = await queue.FindScriptsAsync(session).ConfigureAwait(false);
+        if (error is null && queue.HasFlush) error = await queue.CheckFlushesAsync(session).ConfigureAwait(false);
         if (error is not null || Authorize(session, queue, out Grant grant, out error) is not { } permit)
         {
             reply.Error(error ?? RedisErrors.NoLogin);
             return;
         }
 
-        Invocation[] onKeys = [.. queue.Calls.Where(IsForShard).Select(call => CommandQueue.AtShard(call, session.Host.Settings.Renamed))];
+        Invocation[] onKeys = [.. queue.Calls.Where(IsForShard).Select(call => queue.AtShard(call, session.Host.Settings.Renamed))];
         var result = new ShardResult(ShardResultKind.Replied, Value: "*0\r\n"u8.ToArray());
         CommandOperation? operation = null;
         if (session.Watch.Count == 0) ShowToMonitors(session, queue); // before the commands of their scripts
@@ -197,7 +199,9 @@ internal static class TransactionCommands
             ReadOnlyMemory<byte> next = ofShard[..(IsForShard(call) ? Replies.Take(ref rest).Length : 0)];
             ofShard = ofShard[next.Length..];
             (RedisCommand command, int errors) = ((RedisCommand)call.Row, reply.Errors);
-            if (IsForShard(call)) reply.Raw(next.Span);
+            if (queue.FlushOf(call) is { } flush)
+                await FlushCommands.EndQueuedAsync(session, flush, NumberIn(next.Span), reply).ConfigureAwait(false);
+            else if (IsForShard(call)) reply.Raw(next.Span);
             else if (call.Script?.Error is { } ofScript) reply.Error(ofScript);
             else if (reply.Unflushed > maxBytes) reply.Error(LeftOut);
             else if (command.AnswersAtOnce(call.Args)) command.Answer!(session, call.Args, reply);
@@ -210,7 +214,10 @@ internal static class TransactionCommands
         }
     }
 
-    private static bool IsForShard(Invocation call) => call.Script is { } script ? script.Error is null : call.Row.Run is not null;
+    private static long NumberIn(ReadOnlySpan<byte> reply) => Replies.TakeHead(ref reply);
+
+    private static bool IsForShard(Invocation call) =>
+        call.Script is { } script ? script.Error is null : call.Row.Run is not null || FlushCommands.IsFlush(call);
 }
 
 /// <summary>The commands of a transaction that was not carried out yet.</summary>
@@ -236,6 +243,7 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
     private readonly List<Invocation> calls = [];
     private readonly BudgetShare share = new(budget);
     private HashSet<Script>? heldScripts;
+    private Dictionary<(string Command, int Database), CheckedFlush>? flushes;
     private long heldBytes;
 
     /// <summary>The bytes of the commands.</summary>
@@ -253,12 +261,36 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
     /// <summary>The rights that the commands need together.</summary>
     public Rights Needs { get; private set; }
 
+    /// <summary>True if a command is a flush.</summary>
+    public bool HasFlush { get; private set; }
+
     /// <summary>True if a command was refused, so that none is executed.</summary>
     public bool IsBroken { get; set; }
 
     /// <summary>Returns a queued command as its shard gets it. There, only a script can list keys.</summary>
-    public static Invocation AtShard(in Invocation call, RenamedCommands? renamed) =>
-        ((RedisCommand)call.Row).IsScriptInTransaction ? AsScript(call, renamed) : call;
+    public Invocation AtShard(in Invocation call, RenamedCommands? renamed) =>
+        FlushOf(call) is { } flush ? ShardFlushCommand.QueuedOf(flush.Wanted) with { Database = call.Database }
+        : ((RedisCommand)call.Row).IsScriptInTransaction ? AsScript(call, renamed)
+        : call;
+
+    /// <summary>Returns the flush that <see cref="CheckFlushesAsync"/> has found for a command; null for any other.</summary>
+    public CheckedFlush? FlushOf(in Invocation call) =>
+        flushes is not null && FlushCommands.IsFlush(call) ? flushes[(call.Row.Name, call.Database)] : null;
+
+    /// <summary>Checks the flushes. Returns the error if the transaction cannot run; else null.</summary>
+    public async Task<RespError?> CheckFlushesAsync(RedisSession session)
+    {
+        flushes = [];
+        foreach (Invocation call in calls)
+        {
+            if (!FlushCommands.IsFlush(call) || flushes.ContainsKey((call.Row.Name, call.Database))) continue;
+            (CheckedFlush? flush, RespError? error) = await FlushCommands.CheckQueuedAsync(session, call).ConfigureAwait(false);
+            if (flush is null) return error;
+            flushes[(call.Row.Name, call.Database)] = flush;
+        }
+
+        return null;
+    }
 
     /// <summary>Adds a copy of a command, and confirms that. Returns the error if it cannot; else null.</summary>
     public async ValueTask<RespError?> AddAsync(Invocation invocation, RedisSession session)
@@ -270,7 +302,7 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
             return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI. {Cure}");
         }
 
-        if (command.IsForAll || command is { Run: null, Answer: null, IsScriptInTransaction: false })
+        if (command.IsForAll || command is { Run: null, Answer: null, IsScriptInTransaction: false, Flushes: false })
             return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI");
 
         Bytes += args.Length;
@@ -278,6 +310,7 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
         if (!TryReserve() && !await session.Host.TakeMemory(budget, TryReserve).ConfigureAwait(false)) return NoMemory;
         calls.Add(invocation with { Args = args.Keep() });
         if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), Database, out int chosen) is null) Database = chosen;
+        HasFlush |= command.Flushes;
         Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
         session.Reply.Status("QUEUED"u8);
         return null;

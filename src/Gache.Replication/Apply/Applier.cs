@@ -174,7 +174,7 @@ internal sealed class Applier(
         state.Counters.Applied += (long)(entry.Index - before);
         if (entry.Kind == EntryKind.Command && AdoptCommand.IsOne(entry.Payload.Span)) NoteAdoption(entry);
         snapshots.Applied(entry.Index, bytes);
-        past.Applied(entry);
+        past.Applied(entry, before);
         space.Wrote(bytes);
         if (comparison.IsPoint(entry.Index))
         {

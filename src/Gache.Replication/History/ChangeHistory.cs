@@ -39,6 +39,8 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     private readonly List<HistoryChunk> list = [];
     private volatile HistoryChunks chunks;
     private volatile Coverage coverage;
+    private volatile FlushSpan[] flushes = []; // in their order
+    private bool hasOpenFlush;
     private long maxBytes;
     private long memoryBytes;
     private HistoryId id;
@@ -130,7 +132,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         while (true)
         {
             int before = Volatile.Read(ref changing);
-            var look = new HistoryLook(Id, coverage, Top, End, chunks);
+            var look = new HistoryLook(Id, coverage, Top, End, chunks, flushes);
             Interlocked.MemoryBarrier();
             if ((before & 1) == 0 && before == Volatile.Read(ref changing))
                 return look with { Chunks = (space.Losses == 0 ? look.Chunks : look.Chunks.WithoutLost(look.Top)).Before(look.End) };
@@ -161,10 +163,21 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     }
 
     /// <inheritdoc/>
+    public void Flushed(int database, SlotSet slots)
+    {
+        if (Array.Exists(flushes, one => one.IsOpen && one.Database == database)) return;
+        BeginChange();
+        flushes = [.. flushes.Where(one => one.Last > trimmed), new FlushSpan(database, wholeTop)];
+        hasOpenFlush = true;
+        EndChange();
+    }
+
+    /// <inheritdoc/>
     public void EntryApplied()
     {
         BeginChange();
         EndEntry();
+        if (hasOpenFlush) CloseFlushes(store.HasFlushedKeysIn);
         EndChange();
     }
 
@@ -187,6 +200,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         latest = NoRun;
         AppendRecord(HistoryChunk.SlotMark, slot, after.Epoch, reached, default, default);
         EndEntry(); // the coverage must not be newer than the top. Such an entry is no transaction
+        CloseFlushes(static _ => false); // with a move inside one entry, a watcher could wait at each of two shards for the other
         EndChange();
     }
 
@@ -203,7 +217,8 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
             (top, end) = (store.Revision, 0);
             EndEntry();
             Drop(list.Count);
-            current = null;
+            (current, hasOpenFlush) = (null, false);
+            flushes = [];
             Publish();
             coverage = loaded;
             EndChange();
@@ -275,6 +290,15 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         isInsideEntry = false;
         Volatile.Write(ref wholeTop, Math.Max(top, store.Revision)); // imported keys raise the revision without a change
         Volatile.Write(ref wholeEnd, end);
+    }
+
+    private void CloseFlushes(Func<int, bool> staysOpen)
+    {
+        if (!Array.Exists(flushes, Ends)) return;
+        flushes = Array.ConvertAll(flushes, one => Ends(one) ? one with { Last = wholeTop } : one);
+        hasOpenFlush = Array.Exists(flushes, static one => one.IsOpen);
+
+        bool Ends(FlushSpan one) => one.IsOpen && !staysOpen(one.Database);
     }
 
     private void AppendCollection(in KeyChange change, CollectionSize size)
@@ -384,4 +408,5 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
 }
 
 /// <summary>A history at one moment.</summary>
-internal readonly record struct HistoryLook(HistoryId Id, Coverage Coverage, ulong Top, long End, HistoryChunks Chunks);
+internal readonly record struct HistoryLook(
+    HistoryId Id, Coverage Coverage, ulong Top, long End, HistoryChunks Chunks, FlushSpan[] Flushes);

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Items;
 
@@ -12,8 +13,11 @@ namespace Gache.Replication.History;
 /// <param name="maxBytes">The most bytes of changes. A single change may exceed it.</param>
 internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces, ulong from, int maxBytes)
 {
+    private readonly int database = Databases.Of(filter.Bytes.Span);
     private ByteWriter? found;
     private ByteWriter? packedList;
+    private FlushSpan[] flushes = [];
+    private int nextFlush; // earlier ones are of other databases, or have ended
     private int lookedBytes;
     private Point? entryStart; // null while the scan is in an entry that an earlier read has begun
     private int? unmarkedAt; // where the latest shown change of this entry is among the found bytes
@@ -39,6 +43,7 @@ internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces,
     /// <summary>Searches the chunks. Returns false if one was deleted meanwhile.</summary>
     public bool TryRun(in HistoryLook look)
     {
+        flushes = look.Flushes;
         HistoryChunk[] list = look.Chunks.List;
         int first = 0;
         while (first + 1 < list.Length && list[first + 1].Before <= from) first++;
@@ -66,7 +71,9 @@ internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces,
     {
         // The previous change may be older: a slot that arrives skips revisions, and another slot's epoch can end among them.
         var here = new Point(record.Revision - 1, offset, found?.Length ?? 0);
-        if (!record.ContinuesEntry)
+        FlushSpan? flush = FlushAt(record.Revision);
+        bool continues = record.ContinuesEntry || (flush is { IsOpen: false } ended && record.Revision > ended.After + 1);
+        if (!continues)
         {
             if (Cut is not null) return false;
             (entryStart, unmarkedAt) = (here, null);
@@ -74,6 +81,12 @@ internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces,
 
         Need need = NeedOf(record);
         bool isShown = need != Need.None && filter.Shows(record.Key);
+        if (isShown && flush is { IsOpen: true })
+        {
+            Cut ??= here; // only the end of the sweep shows which change is the client's last one
+            return false;
+        }
+
         if (isShown && unmarkedAt is { } before)
         {
             MemoryMarshal.AsMemory(found!.WrittenMemory).Span[before] |= WatchedChange.MoreFlag;
@@ -94,7 +107,19 @@ internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces,
 
         // The answer is full. The rest of the entry still decides about the last mark, and whether the entry may begin at all.
         Cut ??= here;
-        return record.ContinuesEntry && (unmarkedAt is not null || entryStart is not null);
+        return continues && (unmarkedAt is not null || entryStart is not null);
+    }
+
+    /// <summary>Returns the flush of the watched database that has a revision, or null. The revisions must not fall.</summary>
+    private FlushSpan? FlushAt(ulong revision)
+    {
+        for (; nextFlush < flushes.Length; nextFlush++)
+        {
+            FlushSpan next = flushes[nextFlush];
+            if (next.Database == database && revision <= next.Last) return revision > next.After ? next : null;
+        }
+
+        return null;
     }
 
     /// <summary>Moves past a record, and collects it if it is wanted. Returns false if the answer is full.</summary>

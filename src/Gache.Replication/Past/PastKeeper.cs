@@ -57,13 +57,15 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
     public void DropAll() => dropsAll = true;
 
     /// <summary>Logs the place before an applied entry that begins a flush or a deletion by prefix.</summary>
-    public void Applied(in Entry entry)
+    /// <param name="entry">The entry, or the last one of a group.</param>
+    /// <param name="before">The index that was applied before it, or before its group.</param>
+    public void Applied(in Entry entry, ulong before)
     {
         if (entry.Kind != EntryKind.Command || deletions.BegunBy(entry.Payload.Span) is not { } deletion) return;
         state.MassDeletionIndex = entry.Index;
         if (entry.Index <= lastAtStart || !state.Store.Calendar.IsSet) return; // a restart must not look like another flush
         string date = PastMoment.NameDate(state.Store.Calendar.DateOf(state.Store.StoreTimeMilliseconds));
-        string place = PastMoment.NamePlace(state.Identity.Shard, entry.Index - 1);
+        string place = PastMoment.NamePlace(state.Identity.Shard, before);
 
         // An import of all databases would bring back keys that clients have deleted since, such as finished jobs.
         string selection = deletion.Database is { } database ? FormattableString.Invariant($" --db {database}") : "";

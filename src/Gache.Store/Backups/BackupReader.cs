@@ -12,7 +12,7 @@ public sealed class BackupReader
 {
     private readonly Stream stream;
     private readonly Dictionary<ShardId, SlotSet> owners = [];
-    private readonly InternalKeys internalKeys = new();
+    private readonly HiddenKeys hiddenKeys = new();
     private byte[] buffer = new byte[1 << 18]; // many slots: a read for each would cost more than all other work
     private int next; // the bytes from here to `filled` were read ahead
     private int filled;
@@ -42,11 +42,11 @@ public sealed class BackupReader
     /// <summary>The number of keys in them.</summary>
     public long Keys => keys;
 
-    /// <summary>The number of those keys that are not gache's own.</summary>
-    public long UserKeys => keys - internalKeys.CountIn(Complete);
+    /// <summary>The number of those keys that are neither flushed nor gache's own.</summary>
+    public long UserKeys => keys - hiddenKeys.CountIn(Complete);
 
-    /// <summary>The number of keys in the present <see cref="Slots"/> that are not gache's own.</summary>
-    public long UserKeysOfSlots => Slots.Keys - internalKeys.CountIn(Slots.First);
+    /// <summary>The number of keys in the present <see cref="Slots"/> that are neither flushed nor gache's own.</summary>
+    public long UserKeysOfSlots => Slots.Keys - hiddenKeys.CountIn(Slots.First);
 
     /// <summary>The slot of the present <see cref="BackupFrameKind.Records"/>.</summary>
     public int Slot { get; private set; }
@@ -125,6 +125,9 @@ public sealed class BackupReader
             throw new BackupDamagedException($"the backup is incomplete: slots {Complete.Complement()} are missing");
     }
 
+    /// <summary>Returns true if a key of a complete slot is flushed, given its database and its revision.</summary>
+    internal bool IsFlushed(int slot, int database, ulong revision) => hiddenKeys.TombstoneOf(slot)?.Hides(database, revision) is true;
+
     private void ReadHead(int at)
     {
         if (!Recognizes(buffer.AsSpan(at))) throw new BackupDamagedException("it is not a gache backup");
@@ -146,8 +149,8 @@ public sealed class BackupReader
             case BackupFrameKind.Records:
                 (Slot, IsFirst) = (fields.ReadUInt16(), fields.ReadBoolean());
                 if (!fields.IsValid || Slot >= Store.Slots.Slot.Count || Complete.Contains(Slot)) return false;
-                if (IsFirst) internalKeys.Forget(Slot);
-                internalKeys.Find(Slot, Records.Span);
+                if (IsFirst) hiddenKeys.Forget(Slot);
+                hiddenKeys.Find(Slot, Records.Span);
                 return true;
             case BackupFrameKind.Slots:
                 Slots = CopiedSlots.ReadFrom(ref fields);
@@ -156,7 +159,8 @@ public sealed class BackupReader
                 {
                     if (Complete.Contains(slot)) return false; // each slot is there once
                     Complete.Add(slot);
-                    if (Slots.Keys == 0) internalKeys.Forget(slot); // the records of a copy that broke off do not count
+                    if (Slots.Keys == 0) hiddenKeys.Forget(slot); // the records of a copy that broke off do not count
+                    else hiddenKeys.Complete(slot);
                 }
 
                 if (!owners.TryGetValue(Slots.Shard, out SlotSet? owned)) owners[Slots.Shard] = owned = new SlotSet();

@@ -9,7 +9,7 @@ namespace Gache.Store.Backups;
 /// <param name="age">The backup's age.</param>
 public sealed class OverdueKeys(BackupAge age)
 {
-    private readonly Dictionary<int, List<ulong>> dues = []; // of the slots whose time is not known yet
+    private readonly Dictionary<int, List<DueKey>> dues = []; // of the slots whose time is not known yet
     private readonly Dictionary<int, (long Expired, long Revived)> counts = []; // by slot
 
     /// <summary>Returns true for the stored keys that count. By default, these are all keys of clients.</summary>
@@ -28,7 +28,7 @@ public sealed class OverdueKeys(BackupAge age)
     {
         ArgumentNullException.ThrowIfNull(backup);
         if (kind == BackupFrameKind.Records) TakeRecords(backup.Slot, backup.IsFirst, backup.Records.Span);
-        for (int slot = backup.Slots.First; kind == BackupFrameKind.Slots && slot <= backup.Slots.Last; slot++) Count(slot, backup.Slots);
+        for (int slot = backup.Slots.First; kind == BackupFrameKind.Slots && slot <= backup.Slots.Last; slot++) Count(slot, backup);
     }
 
     /// <summary>Returns lines that tell the operator the backup's age, and what happens to these keys.</summary>
@@ -51,19 +51,24 @@ public sealed class OverdueKeys(BackupAge age)
 
     private void TakeRecords(int slot, bool isFirst, ReadOnlySpan<byte> records)
     {
-        if (isFirst || !dues.TryGetValue(slot, out List<ulong>? found)) dues[slot] = found = [];
+        if (isFirst || !dues.TryGetValue(slot, out List<DueKey>? found)) dues[slot] = found = [];
         while (MovedRecords.TryTake(ref records, slot, out MovedRecord record)) // the loader reports damage
         {
-            if (record.Due != 0 && Trees.IsOfKeys(record.Tree) && IsChosen(record.Key)) found.Add(record.Due);
+            if (record.Due != 0 && Trees.IsOfKeys(record.Tree) && IsChosen(record.Key))
+                found.Add(new DueKey(record.Due, Databases.Of(record.Key), record.Revision));
         }
     }
 
-    private void Count(int slot, in CopiedSlots copied)
+    private void Count(int slot, BackupReader backup)
     {
+        CopiedSlots copied = backup.Slots;
         counts.Remove(slot); // of an earlier copy
-        if (!dues.Remove(slot, out List<ulong>? found) || copied.Keys == 0) return;
+        if (!dues.Remove(slot, out List<DueKey>? found) || copied.Keys == 0) return;
+        found.RemoveAll(key => backup.IsFlushed(slot, key.Database, key.Revision));
         PassedTime present = age.TimeOf(copied), unpaused = (age with { CountsDowntime = true }).TimeOf(copied);
-        long expired = found.Count(present.Ends);
-        counts[slot] = (expired, found.Count(unpaused.Ends) - expired);
+        long expired = found.Count(key => present.Ends(key.Due));
+        counts[slot] = (expired, found.Count(key => unpaused.Ends(key.Due)) - expired);
     }
+
+    private readonly record struct DueKey(ulong Due, int Database, ulong Revision);
 }

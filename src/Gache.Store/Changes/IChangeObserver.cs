@@ -17,6 +17,11 @@ public interface IChangeObserver
     {
     }
 
+    /// <summary>Called after a flush has hidden all keys of a database in some slots. Later entries delete and report each key.</summary>
+    void Flushed(int database, SlotSet slots)
+    {
+    }
+
     /// <summary>Called after a slot's state changed.</summary>
     /// <param name="slot">0 to 16,383.</param>
     /// <param name="before">The slot's old state.</param>

@@ -44,6 +44,9 @@ public readonly ref struct KeyChange(KeyChangeKind kind, int slot, ReadOnlySpan<
     /// <remarks><see cref="Value"/> is empty then, or has the text of a document, or a string that has no items.</remarks>
     public Items.CollectionSize? Collection { get; init; }
 
+    /// <summary>True for the deletion of a key that has been missing since <see cref="IChangeObserver.Flushed"/>.</summary>
+    public bool WasFlushed { get; init; }
+
     /// <summary>The revision of this change.</summary>
     public ulong Revision { get; } = revision;
 }

@@ -28,6 +28,12 @@ public static class FeatureGates
     /// <summary>A node asks for a turn before it changes the users. A peer without this does not know the question.</summary>
     public const uint ChangeTurns = 11;
 
+    /// <summary>A large flush of database 0 leaves tombstones. A peer without this hides only the keys of other databases.</summary>
+    public const uint TombstonesInDatabase0 = 11;
+
+    /// <summary>A transaction may flush. A peer without this lacks the command, and expects a flush to be alone in its entry.</summary>
+    public const uint FlushInTransaction = 11;
+
     /// <summary>A leader raises old data by itself. A peer without this may run a shard below the oldest level.</summary>
     public const uint RaisesOldData = 11;
 

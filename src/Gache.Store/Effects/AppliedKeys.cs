@@ -262,7 +262,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public bool HasFlushedKeys(int first, int last)
     {
         Reach(0, Slot.Count - 1);
-        return Enumerable.Range(first, last - first + 1).Any(database => store.Table.Flushed.KeysOf(database) > 0);
+        return Enumerable.Range(first, last - first + 1).Any(store.HasFlushedKeysIn);
     }
 
     /// <summary>Lists the unfinished imports whose states are in served slots, in the order of these slots.</summary>

@@ -20,6 +20,9 @@ public sealed record DatabaseFlush(int First, int Last, SlotSet Slots)
         return isValid && isRange && slots.Count > 0 ? new DatabaseFlush(first, last, slots) : null;
     }
 
+    /// <summary>Returns true if a database is among those of the flush.</summary>
+    public bool Covers(int database) => database >= First && database <= Last;
+
     /// <summary>Encodes the flush.</summary>
     public ReadOnlyMemory<byte> Encode()
     {

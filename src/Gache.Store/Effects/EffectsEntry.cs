@@ -33,9 +33,24 @@ public ref struct EffectsEntry
     /// <summary>True if effects are left to read.</summary>
     internal readonly bool HasEffects => effects.Remaining > 0;
 
-    /// <summary>True if the next effect is a flush. An entry with one has no other effect.</summary>
-    internal readonly bool IsFlush =>
-        effects is { Remaining: > 0 } rest && (EffectKind)rest.ReadByte() is EffectKind.Flush or EffectKind.DeferredFlush;
+    /// <summary>True if the entry, or the group that it ends, flushes databases. Ask before anything is read.</summary>
+    internal readonly bool IsFlush => !Flush.IsEmpty;
+
+    /// <summary>The encoded <see cref="DatabaseFlush"/> that names those databases; empty if there are none.</summary>
+    /// <remarks>The flush of a transaction may stand behind any number of effects, or in an earlier part. So a receipt names it.</remarks>
+    internal readonly ReadOnlySpan<byte> Flush
+    {
+        get
+        {
+            EffectsEntry rest = this;
+            while (rest.TryReadReceipt(out ReceiptId id, out ReadOnlySpan<byte> content))
+                if (id == ReceiptId.OfFlush && !content.IsEmpty) return content;
+
+            EffectKind first = effects is { Remaining: > 0 } next ? (EffectKind)next.ReadByte() : default;
+            if (first is not (EffectKind.Flush or EffectKind.DeferredFlush)) return default;
+            return rest.TryReadEffect(out KeyEffect effect) ? effect.Value : default;
+        }
+    }
 
     /// <summary>Encodes an entry without effects. It only tells the time and the date, so it needs no rehearsal.</summary>
     public static byte[] EncodeEmpty(Moment now) => Encode(now, 0, default, default);
@@ -138,4 +153,7 @@ public readonly record struct ReceiptId(ulong Process, ulong Number)
     /// <summary>Stands for no process. Such a receipt marks a slice of <c>FT.DROPINDEX DD</c>, and its number names the index.</summary>
     /// <remarks>Members skip the receipts of other processes. So those of earlier versions can apply the entry.</remarks>
     internal const ulong OfDroppedIndex = 0;
+
+    /// <summary>Marks a transaction that flushes, from level 11 on. Unlike the mark of a dropped index, it has a content.</summary>
+    internal static ReceiptId OfFlush => new(OfDroppedIndex, 0);
 }

@@ -62,8 +62,8 @@ internal enum EffectKind : byte
     /// <summary>Changes a document, with a new revision, from level 8 on. Its value is a <see cref="DocumentSplice"/>.</summary>
     SpliceDocument = 18,
 
-    /// <summary>Hides all keys of databases above 0, from level 10 on. Its count is the work of a slice that deletes them.</summary>
-    /// <remarks>It has no key, and its value is a <see cref="DatabaseFlush"/>.</remarks>
+    /// <summary>Hides all keys of databases, from level 10 on. Its count is the work of a slice that deletes them.</summary>
+    /// <remarks>It has no key, and its value is a <see cref="DatabaseFlush"/>. That may name database 0 from level 11 on.</remarks>
     DeferredFlush = 19,
 }
 
@@ -133,7 +133,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.ThinItems => ItemKeys.IsOfItem(Key) && Count > 0 && Value.Length == ItemThinning.BitmapBytesOf(Count),
         EffectKind.CopyValue => Key.Length <= StoreLimits.MaxLongKeyBytes && Value.Length is > 0 and <= StoreLimits.MaxLongKeyBytes,
         EffectKind.Flush => DatabaseFlush.Parse(Value) is not null,
-        EffectKind.DeferredFlush => Count > 0 && DatabaseFlush.Parse(Value) is { First: > 0 },
+        EffectKind.DeferredFlush => Count > 0 && DatabaseFlush.Parse(Value) is not null,
         _ => false,
     };
 

@@ -229,7 +229,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         {
             if (mayFillGroup) DropParts();
             effects.Truncate(before.Effects);
-            undo.UndoTo(before.Undo, willBeApplied: false);
+            UndoTo(before.Undo, willBeApplied: false);
             changes = before.Changes;
         }
 
@@ -244,6 +244,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             AddReceipt(new ReceiptId(ReceiptId.OfDroppedIndex, index), []);
 
         droppedIndex = null;
+        EndFlushes();
         if (hasChanged)
         {
             ChangingCommands++;
@@ -267,7 +268,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public byte[][] End()
     {
         namedValues.Replace(receipts, table.Blocks);
-        undo.UndoTo(0, willBeApplied: true);
+        UndoTo(0, willBeApplied: true);
         (table.Capture, capture, table.Backups, backups) = (capture, null, backups, []);
         table.IsRehearsing = false;
         Invariant.Holds(table.RehearsedChecksum == 0, "a rehearsal has not taken all of its changes back");
@@ -375,8 +376,16 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         return Verdict == CommandEnd.Done;
     }
 
-    /// <summary>Writes one effect for each key that the command changed, however often it did.</summary>
     private void WriteEffects()
+    {
+        WriteKeyEffects();
+        WriteMessages();
+        if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
+        if (!IsRefused) Admit();
+    }
+
+    /// <summary>Writes one effect for each key that the command changed, however often it did.</summary>
+    private void WriteKeyEffects()
     {
         if (hasCopiedValues) WriteCopiedValues();
         foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
@@ -413,15 +422,13 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         }
 
         changes += changed.Count;
-        WriteMessages();
-        if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
-        if (!IsRefused) Admit();
     }
 
     private void Admit()
     {
         if (tally.IsOn)
         {
+            foreach ((ReadOnlyMemory<byte> key, ChangedKey first) in changedBeforeFlush ?? []) changed[key] = first;
             foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
             {
                 bool exists = table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord record);

@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Blocks;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Flushes;
@@ -20,16 +21,15 @@ internal sealed record FlushTombstone(int SliceWork, byte[] After, FlushedDataba
     /// <summary>Returns the key of a slot's tombstone.</summary>
     public static byte[] KeyIn(int slot) => Keys.In(slot);
 
-    /// <summary>Reads a tombstone. Its counts of keys are 0.</summary>
-    public static FlushTombstone Parse(ReadOnlySpan<byte> value)
+    /// <summary>Reads a tombstone. Its counts of keys are 0. Returns null if it is malformed.</summary>
+    public static FlushTombstone? Parse(ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(value);
         (int sliceWork, byte[] after) = ((int)reader.ReadUInt32(), reader.ReadBlob().ToArray());
         var flushed = new FlushedDatabase[reader.Remaining / DatabaseBytes];
-        for (int i = 0; i < flushed.Length; i++) flushed[i] = new((int)reader.ReadUInt32(), reader.ReadUInt64(), Keys: 0);
+        for (int i = 0; i < flushed.Length; i++) flushed[i] = new((int)reader.ReadUInt32(), reader.ReadUInt64());
         bool isValid = reader is { IsValid: true, Remaining: 0 } && sliceWork > 0 && flushed.Length > 0;
-        Invariant.Holds(isValid, "the tombstone of a flush cannot be read");
-        return new FlushTombstone(sliceWork, after, flushed);
+        return isValid ? new FlushTombstone(sliceWork, after, flushed) : null;
     }
 
     /// <summary>Encodes the tombstone.</summary>
@@ -44,6 +44,9 @@ internal sealed record FlushTombstone(int SliceWork, byte[] After, FlushedDataba
         }
     }
 
+    /// <summary>Returns true if a key of the slot is flushed, given its database and its revision.</summary>
+    public bool Hides(int database, ulong revision) => IndexOf(database) is >= 0 and int index && revision <= Flushed[index].Revision;
+
     /// <summary>Returns the position of a database in <see cref="Flushed"/>, or -1.</summary>
     public int IndexOf(int database)
     {
@@ -55,7 +58,16 @@ internal sealed record FlushTombstone(int SliceWork, byte[] After, FlushedDataba
 }
 
 /// <summary>The flushed keys that one database has in a slot.</summary>
-/// <param name="Database">The database. It is never 0.</param>
+/// <param name="Database">The database. It may be 0 from feature level 11 on.</param>
 /// <param name="Revision">Its keys up to this revision are flushed. The revisions of a slot rise, also when it moves.</param>
 /// <param name="Keys">The number of those keys. It is derived from the records, and is in no format.</param>
-internal record struct FlushedDatabase(int Database, ulong Revision, long Keys);
+/// <param name="Expiring">The number of those that have an expiry. It is derived, too.</param>
+internal record struct FlushedDatabase(int Database, ulong Revision, long Keys = 0, long Expiring = 0)
+{
+    /// <summary>Counts a flushed record that was added (1) or removed (-1).</summary>
+    public void Count(BlockRecord record, int change)
+    {
+        Keys += change;
+        if (record.Expires) Expiring += change;
+    }
+}

@@ -6,7 +6,7 @@ namespace Gache.Store.Flushes;
 /// <summary>Has the tombstones of the served slots, and counts the keys that they hide. All of it is derived from the records.</summary>
 internal sealed class FlushedKeys
 {
-    private readonly Dictionary<int, long> keysByDatabase = [];
+    private readonly Dictionary<int, (long Keys, long Expiring)> byDatabase = [];
     private FlushTombstone?[] tombstones = []; // by slot; empty until the first tombstone
     private int count;
     private int lowest; // no slot below this one has a tombstone
@@ -31,23 +31,26 @@ internal sealed class FlushedKeys
     public FlushTombstone? TombstoneOf(int slot) => Exist ? tombstones[slot] : null;
 
     /// <summary>Returns the number of flushed keys in a database.</summary>
-    public long KeysOf(int database) => Exist ? keysByDatabase.GetValueOrDefault(database) : 0;
+    public long KeysOf(int database) => Exist ? byDatabase.GetValueOrDefault(database).Keys : 0;
+
+    /// <summary>Returns the number of flushed keys in a database that have an expiry.</summary>
+    public long ExpiringOf(int database) => Exist ? byDatabase.GetValueOrDefault(database).Expiring : 0;
 
     /// <summary>Returns the number of flushed keys that a database has in a slot.</summary>
     public long KeysOf(int database, int slot) =>
         TombstoneOf(slot) is { } tombstone && tombstone.IndexOf(database) is >= 0 and int index ? tombstone.Flushed[index].Keys : 0;
 
     /// <summary>Returns true if the record of a key is flushed.</summary>
-    public bool Contains(int slot, BlockRecord record) => Exist && IndexOf(slot, record) >= 0;
+    public bool Contains(int slot, BlockRecord record) =>
+        Exist && tombstones[slot]?.Hides(Databases.Of(record.Key), record.Revision) is true;
 
     /// <summary>Counts a record that was added (1) or removed (-1). Only the undo of a rehearsal adds a flushed one.</summary>
     public void Count(int tree, BlockRecord record, int change)
     {
-        if (!Trees.IsOfKeys(tree) || IndexOf(tree, record) is not (>= 0 and int index)) return;
-        ref FlushedDatabase flushed = ref tombstones[tree]!.Flushed[index];
-        flushed.Keys += change;
-        keysByDatabase[flushed.Database] += change;
-        Keys += change;
+        if (!Trees.IsOfKeys(tree) || !Contains(tree, record)) return;
+        (FlushTombstone tombstone, int database) = (tombstones[tree]!, Databases.Of(record.Key));
+        tombstone.Flushed[tombstone.IndexOf(database)].Count(record, change);
+        Add(database, change, record.Expires ? change : 0);
     }
 
     /// <summary>Replaces the tombstone of a slot; null for none.</summary>
@@ -57,31 +60,27 @@ internal sealed class FlushedKeys
         Count(tombstones[slot], -1);
         Count(tombstone, 1);
         (tombstones[slot], lowest) = (tombstone, Math.Min(lowest, slot));
-        if (!Exist) keysByDatabase.Clear();
+        if (!Exist) byDatabase.Clear();
     }
 
     /// <summary>Forgets all tombstones.</summary>
     public void Clear()
     {
-        keysByDatabase.Clear();
+        byDatabase.Clear();
         (tombstones, count, lowest, Keys) = ([], 0, 0, 0);
-    }
-
-    private int IndexOf(int slot, BlockRecord record)
-    {
-        if (!ReservedKeys.IsReserved(record.Key) || tombstones[slot] is not { } tombstone) return -1;
-        int index = tombstone.IndexOf(Databases.Of(record.Key));
-        return index >= 0 && record.Revision <= tombstone.Flushed[index].Revision ? index : -1;
     }
 
     private void Count(FlushTombstone? tombstone, int change)
     {
         if (tombstone is null) return;
         count += change;
-        foreach (FlushedDatabase one in tombstone.Flushed)
-        {
-            keysByDatabase[one.Database] = keysByDatabase.GetValueOrDefault(one.Database) + (change * one.Keys);
-            Keys += change * one.Keys;
-        }
+        foreach (FlushedDatabase one in tombstone.Flushed) Add(one.Database, change * one.Keys, change * one.Expiring);
+    }
+
+    private void Add(int database, long keys, long expiring)
+    {
+        (long Keys, long Expiring) old = byDatabase.GetValueOrDefault(database);
+        byDatabase[database] = (old.Keys + keys, old.Expiring + expiring);
+        Keys += keys;
     }
 }

@@ -35,7 +35,7 @@ public sealed class MassDeletions
 
     private static MassDeletion FlushOf(EffectsEntry effects)
     {
-        DatabaseFlush? flush = effects.TryReadEffect(out KeyEffect effect) ? DatabaseFlush.Parse(effect.Value) : null;
+        DatabaseFlush? flush = DatabaseFlush.Parse(effects.Flush);
         return OfDatabases("a flush", flush?.First ?? 0, flush?.Last);
     }
 

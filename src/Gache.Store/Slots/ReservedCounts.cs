@@ -16,6 +16,7 @@ internal sealed class ReservedCounts
     public const int Catalogs = Internal - 1;
 
     private readonly Dictionary<int, Row> rows = []; // only those that have had a key
+    private readonly Dictionary<int, Row> expiring = [];
 
     /// <inheritdoc cref="UnfinishedImports"/>
     public UnfinishedImports Imports { get; } = new();
@@ -24,7 +25,10 @@ internal sealed class ReservedCounts
     public long KeysOf(int row) => rows.GetValueOrDefault(row)?.Keys ?? 0;
 
     /// <summary>Returns the number of keys in a row that expire.</summary>
-    public long ExpiringOf(int row) => rows.GetValueOrDefault(row)?.Expiring ?? 0;
+    public long ExpiringOf(int row) => expiring.GetValueOrDefault(row)?.Keys ?? 0;
+
+    /// <summary>Returns the number of keys that expire, among those that a row has in a slot.</summary>
+    public long ExpiringOf(int row, int slot) => expiring.GetValueOrDefault(row)?.KeysIn(slot) ?? 0;
 
     /// <summary>Returns the number of keys that a row has in a slot.</summary>
     public long KeysOf(int row, int slot) => rows.GetValueOrDefault(row)?.KeysIn(slot) ?? 0;
@@ -39,10 +43,10 @@ internal sealed class ReservedCounts
     }
 
     /// <summary>Counts a reserved key that got (1) or lost (-1) its expiry.</summary>
-    public void CountExpiry(ReadOnlySpan<byte> key, int change)
+    public void CountExpiry(int slot, ReadOnlySpan<byte> key, int change)
     {
-        RowOf(All).Expiring += change;
-        RowOf(Databases.Of(key)).Expiring += change;
+        RowOf(expiring, All).Count(slot, change);
+        RowOf(expiring, Databases.Of(key)).Count(slot, change);
     }
 
     /// <summary>Forgets all keys.</summary>
@@ -50,9 +54,12 @@ internal sealed class ReservedCounts
     {
         rows.Clear();
         Imports.Clear();
+        expiring.Clear();
     }
 
-    private Row RowOf(int row) => rows.TryGetValue(row, out Row? known) ? known : rows[row] = new Row();
+    private static Row RowOf(Dictionary<int, Row> all, int row) => all.TryGetValue(row, out Row? known) ? known : all[row] = new Row();
+
+    private Row RowOf(int row) => RowOf(rows, row);
 
     /// <summary>The counts by slots are in pages, so that a database with few keys takes little memory. All take 64 KiB.</summary>
     private sealed class Row
@@ -62,8 +69,6 @@ internal sealed class ReservedCounts
         private readonly int[]?[] pages = new int[Slot.Count / SlotsOfPage][];
 
         public long Keys { get; private set; }
-
-        public long Expiring { get; set; }
 
         public int KeysIn(int slot) => pages[slot / SlotsOfPage]?[slot % SlotsOfPage] ?? 0;
 

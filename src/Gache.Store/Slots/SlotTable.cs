@@ -99,6 +99,21 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
 
     public long KeyCountOf(int slot) => counts[slot];
 
+    /// <summary>Returns the number of keys in a database, with the flushed ones.</summary>
+    public long KeysIn(int database) => database == 0 ? KeyCount - Reserved.KeysOf(ReservedCounts.All) : Reserved.KeysOf(database);
+
+    /// <summary>Returns the number of keys that a database has in a slot, with the flushed ones.</summary>
+    public long KeysIn(int database, int slot) =>
+        database == 0 ? counts[slot] - Reserved.KeysOf(ReservedCounts.All, slot) : Reserved.KeysOf(database, slot);
+
+    /// <summary>Returns the number of keys in a database that expire, with the flushed ones.</summary>
+    public long ExpiringKeysIn(int database) =>
+        database == 0 ? Dues.KeyCount - Reserved.ExpiringOf(ReservedCounts.All) : Reserved.ExpiringOf(database);
+
+    /// <summary>Returns the part of <see cref="ExpiringKeysIn(int)"/> that is in a slot.</summary>
+    public long ExpiringKeysIn(int database, int slot) =>
+        database == 0 ? Dues.KeyCountOf(slot) - Reserved.ExpiringOf(ReservedCounts.All, slot) : Reserved.ExpiringOf(database, slot);
+
     /// <summary>Returns the size of all records of a slot in bytes, with their large values.</summary>
     public long BytesOf(int slot) => slotBytes[slot];
 
@@ -418,7 +433,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         if (!record.Expires) return;
         if (Trees.IsOfItems(tree)) DueFields.Add(tree, record.Due, record.Key);
         else Dues.Add(tree, record.Due, record.Key);
-        if (IsReserved(tree, record.Key)) Reserved.CountExpiry(record.Key, 1);
+        if (IsReserved(tree, record.Key)) Reserved.CountExpiry(tree, record.Key, 1);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -470,7 +485,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         if (!record.Expires) return large;
         if (Trees.IsOfItems(slot)) DueFields.Remove(slot, record.Due, key);
         else Dues.Remove(slot, record.Due, key);
-        if (IsReserved(slot, key)) Reserved.CountExpiry(key, -1);
+        if (IsReserved(slot, key)) Reserved.CountExpiry(slot, key, -1);
         return large;
     }
 }

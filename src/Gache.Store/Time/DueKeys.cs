@@ -14,6 +14,7 @@ namespace Gache.Store.Time;
 internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
 {
     private readonly long[] counts = new long[DueKinds.All.Length];
+    private int[]? keysBySlot;
     private BlockForest? trees;
 
     /// <summary>A counter that rises with every change.</summary>
@@ -59,6 +60,9 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
         key = LongKeys.Copy(least, buffer);
         return due != 0;
     }
+
+    /// <summary>Returns the number of keys in a slot that expire.</summary>
+    public long KeyCountOf(int slot) => keysBySlot?[slot] ?? 0;
 
     /// <summary>Returns the time at which the first key of a slot expires, or null if none does.</summary>
     /// <param name="slot">The slot.</param>
@@ -131,14 +135,16 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
     public void Clear()
     {
         trees?.Clear();
-        (trees, KeyCount) = (null, 0);
+        (trees, keysBySlot, KeyCount) = (null, null, 0);
         Array.Clear(counts);
     }
 
     private void Count(int slot, ulong due, int change)
     {
-        if (Trees.IsOfKeys(slot)) KeyCount += change;
         counts[(int)DueKinds.Of(due)] += change;
+        if (!Trees.IsOfKeys(slot)) return;
+        KeyCount += change;
+        (keysBySlot ??= new int[Slot.Count])[slot] += change;
     }
 
     private bool TryFirst(int slot, DueKind kind, out BlockRecord first)

@@ -513,6 +513,43 @@ public sealed class ChangeHistoryTests : IDisposable
 
     [Theory]
     [InlineData(1)]
+    [InlineData(10_000)]
+    public void A_large_flush_and_the_writes_during_its_sweep_are_read_as_one_entry(int maxBytes)
+    {
+        Shard shard = NewShard();
+        shard.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
+        for (int i = 0; i < 20; i++) shard.Set($"old{i}", "v");
+        ulong before = shard.Store.Revision;
+        var keys = new Store.Effects.Rehearsal(shard.Store, 64 << 10) { IsLong = true, FlushedAtOnce = 4 };
+        keys.Begin(default);
+        keys.BeginCommand(0, null);
+        keys.Flush(new(0, 0, SlotSet.All), out _, out _);
+        keys.EndCommand(out _);
+        shard.Apply(Assert.Single(keys.End()));
+        shard.Set("new", "v");
+        shard.Set("\0gache/1/other", "v");
+        Assert.Equal([false], MarksOf(WatchFilter.OfPrefix("\0gache/1/"u8)));
+        for (; shard.Store.HasFlushedKeysIn(0); shard.Apply(Command.EncodeTime(1, false))) Assert.Empty(MarksOf(Everything));
+        shard.Set("later", "v");
+        Assert.Equal([.. Enumerable.Repeat(true, 20), false, false], MarksOf(Everything));
+
+        List<bool> MarksOf(WatchFilter filter)
+        {
+            List<bool> marks = [];
+            for (ulong after = before; ;)
+            {
+                HistoryAnswer answer = HistoryReader.Read(shard.History, filter, [new(0, Slot.Count - 1, 1, after)], maxBytes);
+                for (ReadOnlyMemory<byte> rest = answer.Changes; WatchedChange.TryTake(ref rest, out WatchedChange change);)
+                    if (filter.Shows(change.Key)) marks.Add(change.HasMore);
+
+                if (answer.IsAtEnd || answer.IsHeldBack) return marks;
+                after = answer.Pieces[0].RevisionAfter;
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(1)]
     [InlineData(1_000)]
     public void An_entry_is_read_only_when_it_is_whole_and_the_reader_has_reached_all_its_slots(int maxBytes)
     {

@@ -118,6 +118,41 @@ public sealed class DatabaseTests
             Assert.False((await shard.InspectOwnAsync(TestNode.Free, static (store, _) => store.HasFlushedKeys)).Seen);
     }
 
+    [Theory]
+    [InlineData(Way.Leader, 10)]
+    [InlineData(Way.Follower, 10)]
+    [InlineData(Way.Leader, 5_000)]
+    [InlineData(Way.Follower, 5_000)]
+    public async Task A_transaction_flushes_between_its_commands(Way way, int keys)
+    {
+        await using RedisNode node = await StartAsync(way);
+        await FillAsync(node, way, Enumerable.Range(0, keys).Select(static i => $"{i}"));
+        using RespClient client = await node.ConnectAsync(), watcher = await node.ConnectAsync();
+        await watcher.AskLinesAsync("WATCH 3");
+        string[] replies = await client.AskLinesAsync(
+            "MULTI", "SET early 1", "MOVE 1 1", "FLUSHDB", "GET 2", "INCR 2", "EXISTS early", "DBSIZE", "KEYS *", "EXEC");
+        Assert.Equal("[OK :1 OK nil :1 :0 :1 [\"2\"]]", replies[^1]);
+        Assert.Equal("nil", (await watcher.AskLinesAsync("MULTI", "SET 3 1", "EXEC"))[^1]);
+        Assert.Equal([":1", "OK", ":1"], await client.AskLinesAsync("DBSIZE", "SELECT 1", "DBSIZE"));
+        replies = await client.AskLinesAsync("MULTI", "SELECT 2", "SET a 1", "FLUSHDB ASYNC", "SET b 1", "FLUSHALL", "SET c 1", "EXEC");
+        Assert.Equal("[OK OK OK OK OK OK]", replies[^1]);
+        replies = await client.AskLinesAsync("KEYS *", "SELECT 1", "DBSIZE", "SELECT 0", "DBSIZE");
+        Assert.Equal(["[\"c\"]", "OK", ":0", "OK", ":0"], replies);
+    }
+
+    [Fact]
+    public async Task A_transaction_whose_flush_needs_two_shards_changes_nothing()
+    {
+        await using RedisNode node = await StartAsync(Way.TwoShards);
+        node.AnnouncedLevel = FeatureLevels.Latest;
+        node.AnnounceUpperHalf(shard: 0, epoch: 2); // there and back, so that the node hears from both
+        node.AnnounceUpperHalf(shard: 1, epoch: 3);
+        using RespClient client = await node.ConnectAsync();
+        string[] replies = await client.AskLinesAsync("CLIENT STANDALONE", "SET a 1", "MULTI", "DEL a", "FLUSHDB", "EXEC", "EXISTS a");
+        Assert.Matches("^-CROSSSLOT .*outside MULTI", replies[^2]);
+        Assert.Equal(":1", replies[^1]);
+    }
+
     /// <summary>A shard in memory gets no time entries, so its sweep never ends.</summary>
     [Theory]
     [MemberData(nameof(Ways))]
@@ -136,6 +171,7 @@ public sealed class DatabaseTests
     [Theory]
     [InlineData("FLUSHDB")]
     [InlineData("SELECT 1", "FLUSHALL")]
+    [InlineData("MULTI", "DEL a", "FLUSHDB", "EXEC")]
     public async Task Database_0_is_flushed_only_with_the_option(params string[] lines)
     {
         await using RedisNode node = await StartAsync(Way.Leader, static settings => settings);
@@ -152,7 +188,8 @@ public sealed class DatabaseTests
     [InlineData("-ERR syntax error", "SCAN 0 TYPE")]
     [InlineData("-ERR unknown command", "FLUSH.SHARD x")]
     [InlineData("-ERR unknown command", "FLUSH.CHECK x")]
-    [InlineData("-ERR FLUSHDB is not supported inside MULTI", "MULTI", "FLUSHDB")]
+    [InlineData("-ERR unknown command", "FLUSH.QUEUED x")]
+    [InlineData("[-ERR syntax error", "MULTI", "FLUSHDB now", "EXEC")]
     [InlineData("-ERR unknown command 'SWAPDB': gache stores the database number in each key", "SWAPDB 0 1")]
     public async Task A_bad_command_is_refused_and_changes_nothing(string error, params string[] lines)
     {
@@ -188,17 +225,30 @@ public sealed class DatabaseTests
 
     /// <summary>A millisecond is the time for a thousand keys.</summary>
     [Theory]
-    [InlineData(60_000, true)]
-    [InlineData(100, false)]
-    public async Task A_flush_is_one_entry_unless_that_would_take_too_long(int maxMilliseconds, bool isOneEntry)
+    [InlineData(60_000, 3_000, FeatureLevels.Oldest, true)]
+    [InlineData(100, 100_001, FeatureLevels.Oldest, false)]
+    [InlineData(100, 100_001, FeatureLevels.Latest, true)]
+    public async Task A_flush_is_one_entry_unless_it_is_too_large_for_an_old_level(int milliseconds, int keys, uint level, bool isOneEntry)
     {
         await using RedisNode node = await StartInMemoryAsync(
-            Way.Leader, all => WithFlush(all) with { Defaults = new() { MaxCommandTime = TimeSpan.FromMilliseconds(maxMilliseconds) } });
-        node.First.Fill(Enumerable.Range(0, isOneEntry ? 3_000 : 100_001).Select(static i => $"{(i % 2 == 0 ? "" : "\0gache/7/")}{i}"));
+            Way.Leader, all => WithFlush(all) with { Defaults = new() { MaxCommandTime = TimeSpan.FromMilliseconds(milliseconds) } },
+            level);
+        node.First.Fill(Enumerable.Range(0, keys).Select(static i => $"{(i % 2 == 0 ? "" : "\0gache/7/")}{i}"));
         using RespClient client = await node.ConnectAsync();
         int writes = node.First.Writes;
-        Assert.Equal(["OK", "OK", ":0", "OK", ":0"], await client.AskLinesAsync("FLUSHALL", "FLUSHALL", "DBSIZE", "SELECT 7", "DBSIZE"));
+        Assert.Equal(["OK", "OK", ":0"], await client.AskLinesAsync("FLUSHALL ASYNC", "FLUSHALL ASYNC", "DBSIZE"));
+        Assert.Equal(["OK", ":0"], await client.AskLinesAsync("SELECT 7", "DBSIZE"));
         Assert.Equal(isOneEntry, node.First.Writes == writes + 1);
+    }
+
+    [Fact]
+    public async Task A_transaction_flushes_only_after_an_upgrade()
+    {
+        await using RedisNode node = await StartInMemoryAsync(Way.Leader, WithFlush, FeatureLevels.Oldest);
+        using RespClient client = await node.ConnectAsync();
+        string[] replies = await client.AskLinesAsync("SET a 1", "MULTI", "FLUSHDB", "EXEC", "EXISTS a");
+        Assert.Matches("^-ERR .*gache cluster upgrade", replies[^2]);
+        Assert.Equal(":1", replies[^1]);
     }
 
     /// <summary>The flush takes twice the time after which other commands get "outcome unknown".</summary>
@@ -248,13 +298,14 @@ public sealed class DatabaseTests
         return node;
     }
 
-    private static async Task<RedisNode> StartInMemoryAsync(Way way, Func<ApiSettings, ApiSettings> change)
+    private static async Task<RedisNode> StartInMemoryAsync(
+        Way way, Func<ApiSettings, ApiSettings> change, uint level = FeatureLevels.Latest)
     {
         RedisNode node = await RedisNode.StartAsync(way, change);
         foreach (MemoryShard shard in (MemoryShard[])[node.First, node.Second])
         {
             shard.LooksAtKeys = true;
-            shard.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
+            shard.Apply(FeatureLevels.Encode(level));
         }
 
         await FillAsync(node, way, [OwnKey]);

@@ -19,7 +19,7 @@ internal sealed class SweptFlushes(RedisWorld redis, SeededRandom random) : IRed
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
     {
-        Database used = present ??= NewDatabase(1);
+        Database used = present ??= NewDatabase(redis.World.FlushesDatabase0 ? 0 : 1);
         string select = $"SELECT {used.Number}";
         string[] setup = redis.World.IsCluster ? ["CLIENT STANDALONE", select] : [select];
         if (!(await connection.SendAsync(setup).ConfigureAwait(false))[^1].IsExecuted) return;
@@ -49,7 +49,9 @@ internal sealed class SweptFlushes(RedisWorld redis, SeededRandom random) : IRed
     private async Task FlushAsync(RedisSocket connection, Database used)
     {
         string command = random.Pick(["FLUSHDB", "FLUSHDB ASYNC"]);
-        RedisReply reply = await ChangeAsync(connection, command, used.Flushes, value: "").ConfigureAwait(false);
+        bool isQueued = redis.World is { FlushesDatabase0: true, IsCluster: false } && random.Chance(0.5);
+        Func<Task<RedisReply>> send = isQueued ? () => ReplaceAsync(connection, command, used) : () => SendAsync(connection, command);
+        RedisReply reply = await ChangeAsync(send, command, used.Flushes, value: "").ConfigureAwait(false);
         if (reply.IsExecuted) redis.Count(RedisCounts.Flushes);
 
         // Such a flush may come at any later time, and so would excuse each lost key.
@@ -59,14 +61,29 @@ internal sealed class SweptFlushes(RedisWorld redis, SeededRandom random) : IRed
     private Task<RedisReply> WriteAsync(RedisSocket connection, Register register)
     {
         string value = $"{++values}", expiry = random.Chance(0.3) ? " EX 100000" : "";
-        return ChangeAsync(connection, $"SET {register.Key} {value}{expiry}", register.Writes, value);
+        string command = $"SET {register.Key} {value}{expiry}";
+        return ChangeAsync(() => SendAsync(connection, command), command, register.Writes, value);
     }
 
-    private async Task<RedisReply> ChangeAsync(RedisSocket connection, string command, List<Change> changes, string value)
+    private static async Task<RedisReply> SendAsync(RedisSocket connection, string command) =>
+        (await connection.SendAsync(command).ConfigureAwait(false))[0];
+
+    /// <summary>Flushes between two writes of a transaction. Only the later one may stay.</summary>
+    private async Task<RedisReply> ReplaceAsync(RedisSocket connection, string flush, Database used)
+    {
+        string early = $"SET {used.Registers[0].Key} early", late = $"MSET {string.Join(" 1 ", used.Group)} 1";
+        RedisReply[] replies = await connection.ExecAsync(early, flush, late, "DBSIZE").ConfigureAwait(false);
+        if (replies[^1].IsExecuted && replies[^1].Number != GroupKeys)
+            redis.World.Fail(new("a flush is not atomic", string.Join<RedisReply>("; ", replies)));
+
+        return replies[1];
+    }
+
+    private async Task<RedisReply> ChangeAsync(Func<Task<RedisReply>> send, string command, List<Change> changes, string value)
     {
         var change = new Change(value, redis.NextPlace());
         changes.Add(change);
-        RedisReply reply = (await connection.SendAsync(command).ConfigureAwait(false))[0];
+        RedisReply reply = await send().ConfigureAwait(false);
         if (reply.IsRefused) changes.Remove(change);
         else if (reply.IsExecuted && reply.IsError) redis.World.Fail(new("a flush makes a command fail", $"{command} -> {reply}"));
         else if (reply.IsExecuted) change.Answered = reply.Places.Answered;

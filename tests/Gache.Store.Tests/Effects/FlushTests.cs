@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Store.Backups;
 using Gache.Store.Changes;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -31,16 +32,128 @@ public sealed class FlushTests : IDisposable, IChangeObserver
     void IChangeObserver.KeyChanged(in KeyChange change) => told.Add(change.Kind);
 
     [Theory]
-    [InlineData(1, AtOnce, FlushEnd.Deleted)]
-    [InlineData(1, AtOnce + 1, FlushEnd.Deferred)]
-    [InlineData(0, AtOnce + 1, FlushEnd.Deleted)]
-    public void Only_a_large_flush_above_database_0_takes_further_entries(int database, int keys, FlushEnd end)
+    [InlineData(1, AtOnce, FeatureLevels.Oldest, FlushEnd.Deleted)]
+    [InlineData(1, AtOnce + 1, FeatureLevels.Oldest, FlushEnd.Deferred)]
+    [InlineData(0, AtOnce + 1, FeatureLevels.Oldest, FlushEnd.Deleted)]
+    [InlineData(0, AtOnce, FeatureLevels.Latest, FlushEnd.Deleted)]
+    [InlineData(0, AtOnce + 1, FeatureLevels.Latest, FlushEnd.Deferred)]
+    public void Only_a_large_flush_takes_further_entries_if_the_level_allows_it(int database, int keys, uint level, FlushEnd end)
     {
         using var own = new KeyValueStore();
+        Apply(own, FeatureLevels.Encode(level));
         for (int i = 0; i < keys; i++) own.Set(Key(database, $"{i}"), "v"u8);
         Assert.Equal((end, keys), Flush(own, database, database));
         Assert.Equal((0, end == FlushEnd.Deferred), (Size(own, database), own.IsBehind));
-        Assert.Equal(end == FlushEnd.Deferred ? keys : 0, own.Table.Reserved.KeysOf(1));
+        Assert.Equal(end == FlushEnd.Deferred ? keys : 0, own.Table.KeysIn(database));
+    }
+
+    /// <summary>The keys of database 0 sort before and behind the reserved ones.</summary>
+    [Fact]
+    public void The_sweep_of_database_0_passes_other_databases_and_reserved_keys()
+    {
+        for (int i = 0; i < 30; i++) store.Set(Key(0, $"{(i % 2 == 0 ? "\0a" : "z")}{{a}}{i}"), "v"u8);
+        byte[][] others = [Key(1, "{a}"), Key(16, "{a}"), Key(0, "\0gache/own{a}")];
+        foreach (byte[] key in others) store.Set(key, "v"u8);
+        Flush(store, 0, 0);
+        Assert.Equal((0, 2), (Scan(store, 0).Length, store.UserKeyCount));
+        while (store.HasFlushedKeys) PassTime(store);
+        Assert.Equal(others.Length, store.KeyCount);
+        Assert.All(others, key => Assert.NotNull(store.Get(key)));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void The_count_of_expiring_keys_leaves_out_flushed_ones(int database)
+    {
+        var expiring = new WriteOptions { TtlMilliseconds = 1_000_000 };
+        for (int i = 0; i < 100; i++) store.Write(CommandKind.Set, Key(database, $"{i}"), "v"u8, expiring);
+        Flush(store, database, database);
+        store.Set(Key(database, "1"), "v"u8);
+        store.Write(CommandKind.Set, Key(database, "2"), "v"u8, expiring);
+        Store.Snapshots.SnapshotCapture capture = store.BeginSnapshot();
+        using var restored = new KeyValueStore();
+        restored.Restore(capture.Head, capture.Drain());
+        Assert.Equal([new DatabaseSize(database, 2, 1)], restored.DatabaseSizes());
+        for (; store.HasFlushedKeys; PassTime(store)) Assert.Equal([new DatabaseSize(database, 2, 1)], store.DatabaseSizes());
+    }
+
+    /// <summary>The databases sort before the tombstone, behind it, or both. A slot has more records than one frame.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(16)]
+    public async Task The_counts_of_a_backup_leave_out_flushed_keys(int database)
+    {
+        var expiring = new WriteOptions { TtlMilliseconds = 1_000 };
+        for (int i = 0; i < 6_000; i++)
+            store.Write(CommandKind.Set, Key(database, $"{(i % 2 == 0 ? "\0a" : "z")}{{a}}{i}"), "v"u8, expiring);
+
+        store.Set(Key(2, "{a}other"), "v"u8);
+        Flush(store, database, database);
+        PassTime(store);
+        store.Write(CommandKind.Set, Key(database, "z{a}1"), "v"u8, expiring);
+        var overdue = new OverdueKeys(new BackupAge(default, default(DateTimeOffset).AddDays(1), CountsDowntime: true));
+        BackupReader backup = await CopiedStore.ReadAsync(new MemoryStream(CopiedStore.Copy(store)), overdue.Take);
+        Assert.Equal((2, 1), (backup.UserKeys, overdue.Expired));
+    }
+
+    /// <summary>The model runs each command and each flush as an entry of its own, and deletes flushed keys at once.</summary>
+    [Fact]
+    public void A_transaction_with_flushes_does_the_same_as_its_commands_one_by_one()
+    {
+        using var model = new KeyValueStore();
+        Apply(model, FeatureLevels.Encode(FeatureLevels.Latest));
+        var dice = new Random(2);
+        for (ulong time = 1; time < 400; time++)
+        {
+            int[] seeds = [.. Enumerable.Range(0, dice.Next(1, 30)).Select(_ => dice.Next())];
+            string[] RunAll(Rehearsal keys) => Array.ConvertAll(seeds, seed => FlushOf(seed) is { } flush
+                ? $"{keys.FlushInTransaction(flush)}"
+                : Change(keys, new Random(seed)));
+
+            UInt128 before = store.Checksum;
+            var refused = new Rehearsal(store, 64 * 1024) { IsLong = true, FlushedAtOnce = AtOnce };
+            refused.Begin(new Moment(time, 1));
+            refused.BeginCommand(0, null);
+            RunAll(refused);
+            refused.Refuse(CommandEnd.Failed);
+            refused.EndCommand(out bool hasChanged);
+            refused.End();
+            Assert.Equal((false, before), (hasChanged, store.Checksum));
+
+            string[] expected = Array.ConvertAll(seeds, seed => FlushOf(seed) is { } flush
+                ? $"{Flush(model, flush.First, flush.Last, time, int.MaxValue).Keys}"
+                : Rehearse(model, time, keys => Change(keys, new Random(seed))));
+            Assert.Equal(expected, Rehearse(store, time, RunAll));
+            Assert.Equal(model.DatabaseSizes(), store.DatabaseSizes());
+            if (dice.Next(2) == 0) PassTime(store, time);
+        }
+
+        Flush(store, 0, 3, time: 400);
+        while (store.IsBehind) PassTime(store, 400);
+        Assert.All(Enumerable.Range(0, Slot.Count), slot => Assert.Equal(0, store.RecordCountOf(slot)));
+
+        static DatabaseFlush? FlushOf(int seed) =>
+            seed % 19 == 0 ? new DatabaseFlush(seed % 4, Math.Max(seed % 4, seed % 3), SlotSet.All) : null;
+    }
+
+    /// <summary>The larger transaction fills a group of entries, and its flush is in the first one.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100)]
+    public void No_rehearsal_follows_the_flush_of_a_transaction_and_the_log_names_it(int keysAfter)
+    {
+        var keys = new Rehearsal(store, 64 * 1024) { IsLong = true };
+        keys.Begin(new Moment(1, 1));
+        keys.BeginCommand(0, null);
+        keys.Put(Key(2, "before"), "v"u8, Expiry.Never);
+        keys.FlushInTransaction(new DatabaseFlush(2, 2, SlotSet.All));
+        for (int i = 0; i < keysAfter; i++) keys.Put(Key(2, $"{i}"), new byte[1_000], Expiry.Never);
+        keys.EndCommand(out _);
+        byte[] last = keys.End()[^1];
+        Assert.Null(Rehearsal.CostToFollow(last, date: 1));
+        Assert.Equal(new MassDeletion("a flush", Database: 2), new MassDeletions().BegunBy(last));
     }
 
     [Theory]
@@ -121,7 +234,7 @@ public sealed class FlushTests : IDisposable, IChangeObserver
         var dice = new Random(1);
         for (ulong time = 1; time < 4_000; time++)
         {
-            int seed = dice.Next(), first = dice.Next(1, 4), last = dice.Next(first, 4), what = dice.Next(60);
+            int seed = dice.Next(), first = dice.Next(4), last = dice.Next(first, 4), what = dice.Next(60);
             string[] seen =
             [
                 .. ((KeyValueStore[])[model, store, replica]).Select(one => what switch
@@ -136,10 +249,10 @@ public sealed class FlushTests : IDisposable, IChangeObserver
             if (time % 200 != 0) continue;
             Store.Snapshots.SnapshotCapture capture = replica.BeginSnapshot();
             replica.Restore(capture.Head, capture.Drain());
-            for (int database = 1; database < 4; database++) Assert.Equal(Scan(model, database), Scan(replica, database));
+            for (int database = 0; database < 4; database++) Assert.Equal(Scan(model, database), Scan(replica, database));
         }
 
-        Flush(store, 1, 3, time: 4_000);
+        Flush(store, 0, 3, time: 4_000);
         while (store.IsBehind) PassTime(store, 4_000);
         Assert.All(Enumerable.Range(0, Slot.Count), slot => Assert.Equal(0, store.RecordCountOf(slot)));
     }
@@ -246,7 +359,7 @@ public sealed class FlushTests : IDisposable, IChangeObserver
     /// <summary>Changes a key. Returns all that it held before, and the size of its database afterwards.</summary>
     private static string Change(Rehearsal keys, Random dice)
     {
-        int database = dice.Next(1, 4);
+        int database = dice.Next(4);
         byte[] key = Key(database, $"{{{dice.Next(3)}}}{dice.Next(8)}{new string('k', dice.Next(8) == 0 ? 3_000 : 0)}");
         StoredKey found = keys.Find(key);
         List<string> seen = [$"{found.Exists} {(found.Head is null ? found.Value.Length : -1)}"];
@@ -255,8 +368,11 @@ public sealed class FlushTests : IDisposable, IChangeObserver
             foreach (Item item in items.Read()) seen.Add($"{item.Key[0]}");
 
         var expiry = new Expiry(ExpiryKind.After, 1_000_000);
-        switch (dice.Next(8))
+        switch (dice.Next(10))
         {
+            case > 7:
+                keys.Copy(key, Key(dice.Next(4), $"{{{dice.Next(3)}}}{dice.Next(8)}"), Expiry.Never, removesSource: dice.Next(2) == 0);
+                break;
             case < 3: keys.Put(key, new byte[dice.Next(4_000)], dice.Next(2) == 0 ? expiry : Expiry.Never); break;
             case 3: keys.Remove(key); break;
             case 4: keys.SetExpiry(key, expiry); break;

@@ -54,7 +54,8 @@ internal sealed class RandomCommands(Random dice)
     public byte[][] NextEffects(KeyValueStore store, ulong time, bool isLarge)
     {
         var now = new Moment(time, Date: 1_000_000 + time - (ulong)dice.Next(50)); // the date may go back
-        var rehearsal = new Rehearsal(store, maxEntryBytes: isLarge ? 8 << 10 : 8 << 20) { IsLong = isLarge };
+        var rehearsal = new Rehearsal(store, maxEntryBytes: isLarge ? 8 << 10 : 8 << 20) { IsLong = isLarge, FlushedAtOnce = 8 };
+        bool mayFlush = isLarge && store.FeatureLevel >= FeatureGates.FlushInTransaction;
         rehearsal.Begin(now);
         for (int commands = isLarge ? 1 : dice.Next(1, 5); commands > 0; commands--)
         {
@@ -64,6 +65,7 @@ internal sealed class RandomCommands(Random dice)
                 byte[] key = NextKey(Pick(Tags));
                 ExpiryKind kind = Pick(Enum.GetValues<ExpiryKind>());
                 var expiry = new Expiry(kind, kind == ExpiryKind.AtDate ? rehearsal.Date + NextTtl() : NextTtl()) { Pauses = Chance(2) };
+                if (mayFlush && Chance(40)) rehearsal.FlushInTransaction(new DatabaseFlush(0, 0, store.ServedSlots()));
                 if (Chance(4)) ChangeFields(rehearsal, key, expiry);
                 else if (Chance(3)) ChangeCollection(rehearsal, key, expiry);
                 else if (Chance(4)) rehearsal.Remove(key);
