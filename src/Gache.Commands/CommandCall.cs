@@ -160,7 +160,7 @@ public sealed class CommandCall
                 context.Kinds = ReplyKinds.Add(context.Kinds, IsTransaction ? i : ReplyKinds.WholeReply, context.Reply.LastError!);
         }
 
-        CommandContext.EndCall();
+        context.EndCall();
         NeedsLeader |= context.NeedsLeader;
         return hasWatchedChanged || (!IsTransaction && HasWatchedChanged(context.Stored));
     }

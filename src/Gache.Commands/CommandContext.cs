@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
@@ -17,6 +18,7 @@ namespace Gache.Commands;
 public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
 {
     private const int KeptDraftBytes = 16 * 1024;
+    private const int MaxPooledBytes = 1024 * 1024;
 
     /// <summary>The work of passing one item of a hash or a list (see <see cref="Keyspace.Spend"/>).</summary>
     private const int WorkOfItem = 24;
@@ -25,6 +27,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     private static ByteWriter? draft;
 
     private readonly RespWriter reply = new(replies);
+    private byte[]? pooled;
 
     /// <summary>The keys of all databases, as the store names them.</summary>
     public Keyspace Stored => stored;
@@ -216,6 +219,18 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         return draft;
     }
 
-    /// <summary>Frees the buffer of <see cref="BeginValue"/> if it has become large. All commands of a call share it.</summary>
-    internal static void EndCall() => draft?.ClearAndTrim(KeptDraftBytes);
+    /// <summary>Returns undefined bytes for a new string. A new array for each would cause full collections.</summary>
+    internal Span<byte> BeginString(int length)
+    {
+        if (length is <= KeptDraftBytes or > MaxPooledBytes) return BeginValue().GetSpan(length)[..length];
+        return (pooled ??= ArrayPool<byte>.Shared.Rent(MaxPooledBytes)).AsSpan(0, length);
+    }
+
+    /// <summary>Frees the large buffers of <see cref="BeginValue"/> and <see cref="BeginString"/>. A call's commands share them.</summary>
+    internal void EndCall()
+    {
+        draft?.ClearAndTrim(KeptDraftBytes);
+        if (pooled is not null) ArrayPool<byte>.Shared.Return(pooled);
+        pooled = null;
+    }
 }

@@ -43,6 +43,10 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     public void PutPacked(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) =>
         Stored.PutPacked(Databases.KeyOf(Database, key), value, expiry);
 
+    /// <inheritdoc cref="Keyspace.Revise"/>
+    public void Revise(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) =>
+        Stored.Revise(Databases.KeyOf(Database, key), value, expiry);
+
     /// <inheritdoc cref="Keyspace.TryPatch"/>
     public bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part) =>
         Stored.TryPatch(Databases.KeyOf(Database, key), offset, part);

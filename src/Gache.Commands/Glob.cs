@@ -48,10 +48,15 @@ public static class Glob
     public static KeyPart PartOf(ReadOnlyMemory<byte> pattern)
     {
         const int MaxBytes = 16;
-        if (pattern.Span.ContainsAny("[\\"u8)) return default;
-        ReadOnlyMemory<byte> head = pattern.TrimEnd("*?"u8);
-        int first = Math.Max(head.Span.LastIndexOfAny("*?"u8) + 1, head.Length - MaxBytes);
-        return new KeyPart(head[first..], IsEnd: head.Length == pattern.Length);
+        ReadOnlySpan<byte> bytes = pattern.Span;
+        (int first, int end) = (0, 0);
+        for (int at = 0, next; at < bytes.Length; at = next)
+        {
+            MatchesOne(bytes, at, one: 0, ignoresCase: false, out next);
+            if (!Special.Contains(bytes[at])) (first, end) = (end == at ? first : at, next);
+        }
+
+        return new KeyPart(pattern[Math.Max(first, end - MaxBytes)..end], IsEnd: end == bytes.Length);
     }
 
     /// <summary>Returns true if the pattern ends with a star that is neither escaped nor in a set.</summary>

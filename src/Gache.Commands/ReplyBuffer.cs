@@ -22,6 +22,8 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
 
     private byte[] bytes = [];
     private byte[]? borrowed;
+    private byte[]? pooled;
+    private int size; // the part of the array that the budget covers
     private int limit;
 
     /// <summary>The number of written bytes.</summary>
@@ -49,15 +51,25 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
     public static ReplyBuffer Borrow(BudgetShare share, Keyspace keys)
     {
         (byte[] own, spare) = (spare ?? new byte[FreeBytes], null);
-        return new ReplyBuffer(share, keys) { bytes = own, borrowed = own };
+        return new ReplyBuffer(share, keys) { bytes = own, borrowed = own, size = own.Length };
     }
 
-    /// <summary>Returns the written bytes in memory of their own. Earlier results of <see cref="Written"/> become invalid.</summary>
-    public ReadOnlyMemory<byte> End()
+    /// <summary>Returns a reply in memory that outlives the buffer. Call this when all replies are written.</summary>
+    /// <remarks>Large replies get an array each. One array for all would be a large object, and cause full collections.</remarks>
+    public ReadOnlyMemory<byte> Keep(int position, int length)
     {
-        if (bytes == borrowed) MoveTo(GC.AllocateUninitializedArray<byte>(Length));
-        (spare, borrowed) = (borrowed, null);
-        return Written;
+        if (bytes == borrowed) MoveTo(GC.AllocateUninitializedArray<byte>(Length), Length);
+        if (bytes != pooled) return bytes.AsMemory(position, length);
+        byte[] own = GC.AllocateUninitializedArray<byte>(length);
+        bytes.AsSpan(position, length).CopyTo(own);
+        return own;
+    }
+
+    /// <summary>Gives the borrowed memory back. Only the results of <see cref="Keep"/> stay valid.</summary>
+    public void End()
+    {
+        if (pooled is not null) ArrayPool<byte>.Shared.Return(pooled);
+        (spare, borrowed, pooled) = (borrowed, null, null);
     }
 
     /// <summary>Begins a reply at a position, and drops all bytes behind it.</summary>
@@ -78,20 +90,20 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
         int needed = Length + Math.Max(1, sizeHint);
-        if (State == ReplyState.Complete && needed > bytes.Length) Grow(needed);
-        return State == ReplyState.Complete ? bytes.AsMemory(Length) : Dropped;
+        if (State == ReplyState.Complete && needed > size) Grow(needed);
+        return State == ReplyState.Complete ? bytes.AsMemory(Length..size) : Dropped;
     }
 
     /// <inheritdoc/>
     public Span<byte> GetSpan(int sizeHint = 0) =>
-        State == ReplyState.Complete && sizeHint < bytes.Length - Length ? bytes.AsSpan(Length) : GetMemory(sizeHint).Span;
+        State == ReplyState.Complete && sizeHint < size - Length ? bytes.AsSpan(Length..size) : GetMemory(sizeHint).Span;
 
     /// <summary>Writes a bulk string below 100 bytes if there surely is space. Returns the written bytes, or 0.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal int TryAddShortBulk(ReadOnlySpan<byte> text)
     {
         const int MostBytes = 99 + 7;
-        if (text.Length > 99 || State != ReplyState.Complete || Math.Min(limit, bytes.Length) - Length < MostBytes) return 0;
+        if (text.Length > 99 || State != ReplyState.Complete || Math.Min(limit, size) - Length < MostBytes) return 0;
         Span<byte> to = bytes.AsSpan(Length, MostBytes);
         (uint tens, uint ones) = Math.DivRem((uint)text.Length, 10);
         int from = tens == 0 ? 4 : 5, end = from + text.Length;
@@ -105,23 +117,24 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
 
     private void Grow(int needed)
     {
-        int size = Math.Max(needed, Math.Min(Math.Max(128, 2 * bytes.Length), limit + Dropped.Length));
+        int wanted = Math.Max(needed, Math.Min(Math.Max(128, 2 * size), limit + Dropped.Length));
         if (needed > limit + Dropped.Length) Stop(ReplyState.TooLarge);
-        else if (!TryResize(size) && !TryResize(Math.Min(size, needed + (needed / 8)))) Stop(ReplyState.NoMemory);
+        else if (!TryResize(wanted) && !TryResize(Math.Min(wanted, needed + (needed / 8)))) Stop(ReplyState.NoMemory);
     }
 
-    private bool TryResize(int size)
+    private bool TryResize(int wanted)
     {
-        if (size > FreeBytes + share.Bytes && !share.TryGrow(size - FreeBytes - share.Bytes)) return false;
-        if (size > LargeBytes && keys.IsLong && !keys.MayAllocate(size)) return false;
-        MoveTo(GC.AllocateUninitializedArray<byte>(size));
+        if (wanted > FreeBytes + share.Bytes && !share.TryGrow(wanted - FreeBytes - share.Bytes)) return false;
+        if (wanted > LargeBytes && keys.IsLong && !keys.MayAllocate(wanted)) return false;
+        bool isPooled = borrowed is not null && wanted <= LargeBytes;
+        MoveTo(isPooled ? pooled ??= ArrayPool<byte>.Shared.Rent(LargeBytes) : GC.AllocateUninitializedArray<byte>(wanted), wanted);
         return true;
     }
 
-    private void MoveTo(byte[] other)
+    private void MoveTo(byte[] other, int usableBytes)
     {
-        bytes.AsSpan(0, Length).CopyTo(other);
-        bytes = other;
+        if (other != bytes) bytes.AsSpan(0, Length).CopyTo(other);
+        (bytes, size) = (other, usableBytes);
     }
 
     private void Stop(ReplyState why)

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Gache.Rdb.Reading;
@@ -11,10 +12,11 @@ public static class RdbPayload
     /// <summary>The length of the version and the checksum.</summary>
     internal const int FootBytes = sizeof(ushort) + sizeof(ulong);
 
-    private const int MaxSpareBytes = 16 * 1024;
+    /// <summary>The space for the type, a date and a count. They are known last, and stand before the items.</summary>
+    private const int MaxHeadBytes = 32;
 
-    [ThreadStatic]
-    private static (RdbOutput Head, RdbOutput Body)? spareOutputs;
+    /// <summary>A payload up to this size needs no new memory.</summary>
+    private const int PooledBytes = 256 * 1024;
 
     /// <summary>Returns true if a payload has a known version and the right checksum. Call it before reading one.</summary>
     /// <remarks>A checksum of 0 stands for none, as in Redis 8. Redis 8.10 sends such payloads to its replicas.</remarks>
@@ -64,18 +66,27 @@ public static class RdbPayload
     /// <param name="value">The value. The items of a hash that may have expiring fields are enumerated twice.</param>
     public static byte[] Write(RdbValue value)
     {
-        long? earliest = ValueEncoder.EarliestExpiryOf(value);
-        (RdbOutput head, RdbOutput body) = spareOutputs ?? (new(), new());
-        spareOutputs = null;
-        head.Clear();
-        body.Clear();
-        var encoder = new ValueEncoder(value.Kind, body, earliest);
-        foreach (RdbItem item in value.Items) encoder.Add(item);
+        byte[] payload = [];
+        Write(value, written => payload = written.ToArray());
+        return payload;
+    }
+
+    /// <summary>Gives the same payload to a function. The bytes are valid only during that call.</summary>
+    public static void Write(RdbValue value, Action<ReadOnlySpan<byte>> take)
+    {
+        byte[] pooled = ArrayPool<byte>.Shared.Rent(PooledBytes);
+        (RdbOutput head, RdbOutput body) = (new(), new(pooled));
+        body.Reserve(MaxHeadBytes);
+        var encoder = new ValueEncoder(value.Kind, body, ValueEncoder.EarliestExpiryOf(value));
+        if (value.Items is RdbPages pages) pages.CopyTo(encoder);
+        else foreach (RdbItem item in value.Items) encoder.Add(item);
         RdbCode code = encoder.Finish(keepsCounters: true);
         head.Write(code);
         encoder.WriteHead(head);
-        if (body.Written.Length <= MaxSpareBytes) spareOutputs = (head, body);
-        return Seal(head.Written, body.Written, ValueEncoder.VersionOf(code));
+        int start = MaxHeadBytes - head.Written.Length;
+        head.Written.CopyTo(body.Written[start..]);
+        take(Seal(body, start, ValueEncoder.VersionOf(code)));
+        ArrayPool<byte>.Shared.Return(pooled);
     }
 
     /// <summary>Returns the payload that holds the code of these libraries.</summary>
@@ -88,7 +99,7 @@ public static class RdbPayload
             body.WriteString(code);
         }
 
-        return Seal([], body.Written, RdbVersions.WithFunctions);
+        return Seal(body, start: 0, RdbVersions.WithFunctions).ToArray();
     }
 
     /// <summary>Returns the version of a payload.</summary>
@@ -101,13 +112,11 @@ public static class RdbPayload
         return new RdbInput(bytes[..^FootBytes], mayUse);
     }
 
-    private static byte[] Seal(ReadOnlySpan<byte> head, ReadOnlySpan<byte> body, int version)
+    /// <summary>Appends the version and the checksum to a payload that begins within an output, and returns the payload.</summary>
+    private static ReadOnlySpan<byte> Seal(RdbOutput output, int start, int version)
     {
-        byte[] payload = new byte[head.Length + body.Length + FootBytes];
-        head.CopyTo(payload);
-        body.CopyTo(payload.AsSpan(head.Length));
-        BinaryPrimitives.WriteUInt16LittleEndian(payload.AsSpan(^FootBytes), (ushort)version);
-        BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(^sizeof(ulong)), RdbChecksum.Of(payload.AsSpan(..^sizeof(ulong))));
-        return payload;
+        BinaryPrimitives.WriteUInt16LittleEndian(output.Reserve(sizeof(ushort)), (ushort)version);
+        output.WriteInt64((long)RdbChecksum.Of(output.Written[start..]));
+        return output.Written[start..];
     }
 }

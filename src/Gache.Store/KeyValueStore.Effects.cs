@@ -82,15 +82,17 @@ public sealed partial class KeyValueStore
                 table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due);
                 Tell(KeyChangeKind.Put, slot, effect.Key, effect.Value);
                 break;
-            case EffectKind.Splice:
-                ReadOnlySpan<byte> value = table.Splice(slot, effect.Key, ++Revision, effect.Value, effect.Due);
+            case EffectKind.Splice or EffectKind.SpliceString:
+                ReadOnlySpan<byte> value = effect.Kind == EffectKind.Splice
+                    ? table.Splice(slot, effect.Key, ++Revision, effect.Value, effect.Due)
+                    : table.SpliceString(slot, effect.Key, ++Revision, effect.Value, effect.Due);
                 DerivedBytes += value.Length;
                 Tell(KeyChangeKind.Put, slot, effect.Key, value);
                 break;
             case EffectKind.CopyValue:
                 table.CopyValue(slot, effect.Key, ++Revision, effect.Value, effect.Due);
                 table.Blocks.TryFind(slot, effect.Key, out BlockRecord copy);
-                DerivedBytes += copy.Value.Length;
+                if (!effect.Key.SequenceEqual(effect.Value)) DerivedBytes += copy.Value.Length;
                 Tell(KeyChangeKind.Put, slot, effect.Key, copy.Value);
                 break;
             case EffectKind.PutHead:

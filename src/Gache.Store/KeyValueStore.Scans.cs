@@ -39,9 +39,10 @@ public sealed partial class KeyValueStore
         int slot = query.From.Slot;
         ReadOnlySpan<byte> after = query.From.After.Span;
         SlotSet? passed = query.PassesForeign ? new SlotSet() : null;
+        int servedEnd = 0; // the slots from the present one up to this are known to be served
         for (; slot <= query.LastSlot; slot++, after = default)
         {
-            if (!MayScan(slot, query.Without))
+            if (slot >= servedEnd && !MayScan(slot, query.Without))
             {
                 if (passed is null) return Page(ScanEnd.NotServed, after);
                 passed.Add(slot);
@@ -49,6 +50,13 @@ public sealed partial class KeyValueStore
             }
 
             if (firsts.SearchedBlocks >= ScanQuery.MaxBlocksOfPage) return Page(ScanEnd.Bound, after);
+            if (slot >= servedEnd && query.Without is null) servedEnd = Math.Min(ownership.EndOfOwned(slot), query.LastSlot + 1);
+            if (table.Blocks.NextFilled(slot, servedEnd) is var filled && filled > slot)
+            {
+                slot = filled - 1;
+                continue;
+            }
+
             if (!firsts.TryFind(slot, out BlockRecord first) || !first.Key.StartsWith(query.Prefix.Span)) continue;
             if (HasOnlyFlushedKeys(slot, query.Prefix.Span)) continue;
             if (slotsLeft-- == 0) return Page(ScanEnd.Bound, after);

@@ -32,5 +32,6 @@ public sealed class GlobShortcutTests
         }
 
         Assert.InRange(leftOut, 5_000, 20_000);
+        Assert.False(Glob.PartOf("*:session[0-9]*"u8.ToArray()).IsIn("user:name1"u8));
     }
 }

@@ -12,6 +12,15 @@ public sealed class ReaderTests
     [Fact]
     public void The_checksum_is_that_of_Redis() => Assert.Equal(0xE9C6D914C4B8D9CA, RdbChecksum.Of("123456789"u8));
 
+    [Fact]
+    public void The_checksum_of_many_bytes_is_that_of_one_after_the_other()
+    {
+        byte[] bytes = new byte[300];
+        new Random(1).NextBytes(bytes);
+        for ((int end, ulong crc) = (0, 7); end < bytes.Length; crc = RdbChecksum.Of(bytes.AsSpan(end++, 1), crc))
+            Assert.Equal(crc, RdbChecksum.Of(bytes.AsSpan(0, end), 7));
+    }
+
     [Theory]
     [MemberData(nameof(Servers))]
     public void Each_server_s_file_gives_the_keys_that_were_written(string server)

@@ -82,19 +82,22 @@ internal static class BitOperationCommand
     /// <summary>Sets the bits that exactly one source has.</summary>
     private static void KeepSingleBits(CommandContext context, in RespArgs args, Span<byte> result)
     {
-        byte[] repeated = context.Stored.NewArray<byte>(result.Length);
+        byte[] seen = context.Stored.NewArray<byte>(result.Length);
         if (context.Keys.IsRefused) return;
         for (int i = FirstSourceAt; i < args.Count && StoredString.TryFind(context, args[i], out StoredString source); i++)
         {
             foreach (StringPiece piece in source.Pieces(0, source.Length))
             {
                 context.Keys.Spend(piece.Bytes.Length);
-                for (int at = piece.Start; at < piece.End; at++) repeated[at] |= (byte)(result[at] & piece.Bytes[at - piece.Start]);
-                Bits.Combine(result[piece.Start..piece.End], piece.Bytes, BitOperator.Or);
+                Span<byte> single = result[piece.Start..piece.End], any = seen.AsSpan(piece.Start..piece.End);
+
+                // The result keeps the bits that this source lacks. It gains those that change the union of all sources.
+                Bits.Combine(single, piece.Bytes, BitOperator.AndNot);
+                Bits.Combine(single, any, BitOperator.Xor);
+                Bits.Combine(any, piece.Bytes, BitOperator.Or);
+                Bits.Combine(single, any, BitOperator.Xor);
             }
         }
-
-        Bits.Combine(result, repeated, BitOperator.AndNot);
     }
 
     /// <summary>Combines a result with a further source. Returns the part of the result that later sources can still change.</summary>

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 
 namespace Gache.Commands.Types;
@@ -74,26 +75,10 @@ internal static class Bits
     /// <summary>Combines a string with another one of the same length.</summary>
     public static void Combine(Span<byte> target, ReadOnlySpan<byte> source, BitOperator how)
     {
-        Span<ulong> words = MemoryMarshal.Cast<byte, ulong>(target);
-        Combine(words, MemoryMarshal.Cast<byte, ulong>(source), how);
-        int done = words.Length * sizeof(ulong);
-        Combine<byte>(target[done..], source[done..], how);
-    }
-
-    private static void Combine<T>(Span<T> target, ReadOnlySpan<T> source, BitOperator how)
-        where T : IBitwiseOperators<T, T, T>
-    {
-        for (int i = 0; i < target.Length; i++)
-        {
-            target[i] = how switch
-            {
-                BitOperator.And => target[i] & source[i],
-                BitOperator.Or => target[i] | source[i],
-                BitOperator.Xor => target[i] ^ source[i],
-                BitOperator.AndNot => target[i] & ~source[i],
-                _ => ~source[i],
-            };
-        }
+        if (how is BitOperator.Or or BitOperator.AndNot) TensorPrimitives.BitwiseOr(target, source, target);
+        if (how is BitOperator.Xor or BitOperator.AndNot) TensorPrimitives.Xor(target, source, target); // (a | b) ^ b is a & ~b
+        if (how == BitOperator.And) TensorPrimitives.BitwiseAnd(target, source, target);
+        if (how == BitOperator.Not) TensorPrimitives.OnesComplement(source, target);
     }
 
     private static int MaskOf(long offset) => 0x80 >> (int)(offset % 8);

@@ -46,7 +46,7 @@ internal static class RangeCommands
             ByteWriter value = CommandContext.BeginValue();
             value.WriteBytes(key.Read());
             value.WriteBytes(args.Span(2));
-            context.Keys.Put(args[1], value.Written, Expiry.Keep);
+            context.Keys.Revise(args[1], value.Written, Expiry.Keep);
         }
 
         context.Keys.Notify(KeyEvents.Strings, "append"u8, args[1]);

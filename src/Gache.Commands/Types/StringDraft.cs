@@ -1,4 +1,3 @@
-using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
 
@@ -26,8 +25,7 @@ internal readonly ref struct StringDraft
         if (!context.FitsString(length)) return false;
         context.Keys.Spend(length);
         if (length > StoreLimits.HugeValueBytes && !context.Stored.MayAllocate(length)) return false;
-        ByteWriter buffer = CommandContext.BeginValue();
-        draft = new StringDraft(context, buffer.GetSpan((int)length)[..(int)length]);
+        draft = new StringDraft(context, context.BeginString((int)length));
         value.CopyTo(draft.Bytes);
         draft.Bytes[value.Length..].Clear();
         return true;
@@ -42,7 +40,7 @@ internal readonly ref struct StringDraft
                 new(ErrorKind.Unsupported,
                     "ERR the new value would have the form that gache uses internally for a hash or a list; nothing was changed"));
 
-        context.Keys.Put(key, Bytes, expiry);
+        context.Keys.Revise(key, Bytes, expiry);
         return true;
     }
 }

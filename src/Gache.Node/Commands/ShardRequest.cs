@@ -182,13 +182,13 @@ internal sealed class ShardRequest : StoreRequest
         }
 
         DeferredCount = calls.Length - (goesOn ? count : count - 1);
-        ReadOnlyMemory<byte> written = replies.End();
         for (int i = 0; i < count; i++)
         {
             if (ends[i] is { Kind: ShardResultKind.Replied } end)
-                ends[i] = end with { Value = written.Slice((int)end.Answer.Number, end.Value.Length) };
+                ends[i] = end with { Value = replies.Keep((int)end.Answer.Number, end.Value.Length) };
         }
 
+        replies.End();
         receipts?.ReserveReceipt(0);
         if (receipts is not null && Array.Exists(ends, static end => end.HasChanged))
         {

@@ -1,20 +1,25 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Gache.Rdb.Writing;
 
 /// <summary>Collects numbers and strings in memory. It does not compress.</summary>
-internal sealed class RdbOutput
+/// <param name="first">The memory to use until more is needed.</param>
+internal sealed class RdbOutput(byte[]? first = null)
 {
-    private byte[] buffer = [];
+    private const int OneByteNumbers = 0x40;
+
+    private byte[] buffer = first ?? [];
     private int length;
 
     /// <summary>The bytes so far.</summary>
-    public ReadOnlySpan<byte> Written => buffer.AsSpan(0, length);
+    public Span<byte> Written => buffer.AsSpan(0, length);
 
     /// <summary>Forgets the bytes.</summary>
     public void Clear() => length = 0;
 
     /// <summary>Appends bytes, which the caller must fill.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<byte> Reserve(int count)
     {
         if (count > buffer.Length - length) Array.Resize(ref buffer, checked(length + Math.Max(count, length / 2) + 160));
@@ -37,21 +42,22 @@ internal sealed class RdbOutput
     /// <summary>Appends 64 bits in the encoding of lengths.</summary>
     public void WriteNumber(long number)
     {
-        (long first, int more) = (ulong)number switch
+        (long lead, int more) = (ulong)number switch
         {
-            < 0x40 => (number, 0),
+            < OneByteNumbers => (number, 0),
             < 0x4000 => (0x40 | (number >> 8), 1),
             <= uint.MaxValue => (0x80, 4),
             _ => (0x81, 8),
         };
-        WriteByte(first);
+        WriteByte(lead);
         while (more-- > 0) WriteByte(number >> (8 * more));
     }
 
     /// <summary>Appends bytes behind their length.</summary>
     public void WriteString(ReadOnlySpan<byte> bytes)
     {
-        WriteNumber(bytes.Length);
+        if (bytes.Length < OneByteNumbers) WriteByte(bytes.Length);
+        else WriteNumber(bytes.Length);
         Write(bytes);
     }
 }

@@ -6,7 +6,7 @@ namespace Gache.Rdb.Writing;
 /// <param name="kind">The type.</param>
 /// <param name="body">Takes the items. The caller may empty it between them.</param>
 /// <param name="earliestFieldExpiry">The earliest expiry among the fields of a hash; null writes none of them.</param>
-internal sealed class ValueEncoder(ValueKind? kind, RdbOutput body, long? earliestFieldExpiry)
+internal sealed class ValueEncoder(ValueKind? kind, RdbOutput body, long? earliestFieldExpiry) : RdbSink
 {
     private readonly StreamEncoder? stream = kind == ValueKind.Stream ? new StreamEncoder(body) : null;
     private long count; // of the items, or of a string's bytes
@@ -28,22 +28,14 @@ internal sealed class ValueEncoder(ValueKind? kind, RdbOutput body, long? earlie
     {
         switch (kind, item)
         {
-            case (ValueKind.String, RdbElement piece):
-                body.Write(piece.Bytes);
-                count += piece.Bytes.Length;
-                return;
-            case (ValueKind.List or ValueKind.Set, RdbElement element):
-                body.WriteString(element.Bytes);
+            case (ValueKind.String or ValueKind.List or ValueKind.Set, RdbElement element):
+                AddElement(element.Bytes);
                 break;
             case (ValueKind.Hash, RdbField field):
-                if (earliestFieldExpiry is { } earliest) body.WriteNumber((field.ExpiresAt - earliest + 1) ?? 0);
-                else if (field.ExpiresAt is not null) Loss = RdbLoss.FieldExpiry;
-                body.WriteString(field.Name);
-                body.WriteString(field.Value);
+                AddField(field.Name, field.Value, field.ExpiresAt);
                 break;
             case (ValueKind.SortedSet, RdbMember member):
-                body.WriteString(member.Name);
-                body.WriteInt64(BitConverter.DoubleToInt64Bits(member.Score));
+                AddMember(member.Name, member.Score);
                 break;
             case (ValueKind.Stream, _):
                 stream!.Add(item);
@@ -54,7 +46,31 @@ internal sealed class ValueEncoder(ValueKind? kind, RdbOutput body, long? earlie
             default:
                 throw new ArgumentException($"The item does not belong to a value of the kind {kind}.", nameof(item));
         }
+    }
 
+    /// <inheritdoc/>
+    public override void AddElement(ReadOnlySpan<byte> bytes)
+    {
+        if (kind == ValueKind.String) body.Write(bytes);
+        else body.WriteString(bytes);
+        count += kind == ValueKind.String ? bytes.Length : 1;
+    }
+
+    /// <inheritdoc/>
+    public override void AddField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long? expiresAt)
+    {
+        if (earliestFieldExpiry is { } earliest) body.WriteNumber((expiresAt - earliest + 1) ?? 0);
+        else if (expiresAt is not null) Loss = RdbLoss.FieldExpiry;
+        body.WriteString(name);
+        body.WriteString(value);
+        count++;
+    }
+
+    /// <inheritdoc/>
+    public override void AddMember(ReadOnlySpan<byte> name, double score)
+    {
+        body.WriteString(name);
+        body.WriteInt64(BitConverter.DoubleToInt64Bits(score));
         count++;
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
 
@@ -7,6 +8,12 @@ namespace Gache.Store.Blocks;
 internal sealed unsafe partial class BlockForest
 {
     public bool IsEmpty(int slot) => roots[slot] == 0;
+
+    /// <summary>Returns the first tree that has records, from one on and before an end. Returns that end if there is none.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public int NextFilled(int tree, int end) => tree >= end || roots[tree] != 0 ? tree
+        : roots.AsSpan(tree..end).IndexOfAnyExcept(0) is >= 0 and int empty ? tree + empty
+        : end;
 
     /// <summary>Returns the root of a tree. It is none if the tree is empty.</summary>
     public Block RootOf(int slot) => new((byte*)roots[slot]);

@@ -29,6 +29,23 @@ internal static class BlockSearch
         }
     }
 
+    /// <summary>Compares the key of a record with another key, whose <see cref="BeginningOf"/> is known.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int Compare(BlockRecord record, ReadOnlySpan<byte> key, ulong beginning)
+    {
+        (ulong own, ulong other) = (record.KeyBeginning, beginning);
+        if (own == other) (own, other) = FirstDifference(record.Key, key, isEqualBefore: false);
+        return (own > other ? 1 : 0) - (own < other ? 1 : 0);
+    }
+
+    /// <summary>Returns the <see cref="BlockRecord.KeyBeginning"/> that a record with this key has.</summary>
+    public static ulong BeginningOf(ReadOnlySpan<byte> key)
+    {
+        if (BinaryPrimitives.TryReadUInt64BigEndian(key, out ulong beginning)) return beginning;
+        for (int i = 0; i < key.Length; i++) beginning |= (ulong)key[i] << (56 - (8 * i));
+        return beginning;
+    }
+
     /// <summary>A binary search. It computes its steps, because the processor would guess half of all branches wrong.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)] // in a large caller its variables would not stay in registers
     private static int FirstAfter(Block block, int low, ReadOnlySpan<byte> key, bool isEqualBefore)
@@ -62,12 +79,5 @@ internal static class BlockSearch
         }
 
         return ((ulong)own.Length, (ulong)other.Length + (isEqualBefore ? 1u : 0u));
-    }
-
-    private static ulong BeginningOf(ReadOnlySpan<byte> key)
-    {
-        if (BinaryPrimitives.TryReadUInt64BigEndian(key, out ulong beginning)) return beginning;
-        for (int i = 0; i < key.Length; i++) beginning |= (ulong)key[i] << (56 - (8 * i));
-        return beginning;
     }
 }

@@ -1,5 +1,3 @@
-using Gache.Store.Slots;
-
 namespace Gache.Store.Blocks;
 
 /// <summary>Finds the first record from one key on, in one slot after another. It is invalid after any change of the forest.</summary>
@@ -13,7 +11,8 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
 
     private readonly Search[] searches = new Search[SlotsAtOnce];
     private readonly nint[] addresses = new nint[2 * SlotsAtOnce];
-    private int firstSlot = Slot.Count; // of the searches
+    private int searchCount;
+    private int nextSearch;
     private float likelyPlace = 0.5f; // in a block, from 0 to 1
 
     /// <summary>The number of blocks that were searched. It measures the work.</summary>
@@ -27,8 +26,9 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
     {
         record = default;
         if (forest.IsEmpty(slot)) return false;
-        if ((uint)(slot - firstSlot) >= SlotsAtOnce) SearchFrom(slot);
-        ref Search search = ref searches[slot - firstSlot];
+        while (nextSearch < searchCount && searches[nextSearch].Slot < slot) nextSearch++;
+        if (nextSearch == searchCount) SearchFrom(slot);
+        ref Search search = ref searches[nextSearch];
         if (search.Low < search.Block.Count)
         {
             record = search.Block[search.Low];
@@ -48,9 +48,11 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
 
     private void SearchFrom(int slot)
     {
-        firstSlot = slot;
-        Span<Search> all = searches.AsSpan(0, Math.Min(SlotsAtOnce, lastSlot - slot + 1));
-        foreach (ref Search search in all) search = new Search { Block = forest.RootOf(slot++), IsInLastLeaf = true };
+        (searchCount, nextSearch) = (0, 0);
+        for (; searchCount < SlotsAtOnce && slot <= lastSlot; slot = forest.NextFilled(slot + 1, lastSlot + 1))
+            searches[searchCount++] = new Search { Slot = slot, Block = forest.RootOf(slot), IsInLastLeaf = true };
+
+        Span<Search> all = searches.AsSpan(0, searchCount);
         do
         {
             EnterBlocks(all);
@@ -64,26 +66,18 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
     private void LearnPlace(Span<Search> all)
     {
         (int before, int records) = (0, 0);
-        foreach (ref Search search in all)
-        {
-            if (!search.Block.IsNone) (before, records) = (before + search.Low, records + search.Block.Count);
-        }
-
+        foreach (ref Search search in all) (before, records) = (before + search.Low, records + search.Block.Count);
         likelyPlace = (float)before / records;
     }
 
     private void EnterBlocks(Span<Search> all)
     {
         int count = 0;
-        foreach (ref Search search in all)
-        {
-            if (!search.Block.IsNone) addresses[count++] = (nint)search.Block.Address;
-        }
-
+        foreach (ref Search search in all) addresses[count++] = (nint)search.Block.Address;
         Fetch(count);
         foreach (ref Search search in all)
         {
-            if (search.Block.IsNone || search.IsDone) continue;
+            if (search.IsDone) continue;
             search.IsInner = search.Block.Level > 0;
             search.Low = search.IsInner ? 1 : 0; // the first child takes all keys before the second separator
             search.High = search.Block.Count;
@@ -120,10 +114,11 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
     private void CompareProbes(Span<Search> all)
     {
         ReadOnlySpan<byte> key = start.Span;
+        ulong beginning = BlockSearch.BeginningOf(key);
         foreach (ref Search search in all)
         {
             if (search.Low >= search.High) continue;
-            int order = search.Probe.Key.SequenceCompareTo(key);
+            int order = BlockSearch.Compare(search.Probe, key, beginning);
             if (order < 0 || (order == 0 && search.IsInner)) search.Low = search.Next + 1;
             else search.High = search.Next;
             search.Next = (search.Low + search.High) >> 1;
@@ -151,6 +146,7 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
     {
         public Block Block;
         public BlockRecord Probe;
+        public int Slot;
         public int Low;
         public int High;
         public int Next;

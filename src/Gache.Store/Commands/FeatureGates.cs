@@ -43,6 +43,9 @@ public static class FeatureGates
     /// <summary>A string may have any bytes. A peer without this takes some strings for a hash or a list.</summary>
     public const uint OpaqueStrings = 11;
 
+    /// <summary>The log gets only the changed bytes of a large string that a command has computed.</summary>
+    public const uint SplicedStrings = 11;
+
     /// <summary>A setting says which defaults the cluster has, and an explicit default is stored like any other value.</summary>
     public const uint ClusterDefaults = 11;
 }

@@ -2,7 +2,7 @@ using Gache.Primitives;
 
 namespace Gache.Store.Effects;
 
-/// <summary>Describes the text of a document by ranges of its old text, and by the new bytes between them.</summary>
+/// <summary>Describes the text of a document or a string by ranges of its old text, and by the new bytes between them.</summary>
 /// <remarks>
 /// Format (P5), little-endian: pieces. Each has a range's offset and length (4 bytes each), then the length (4) of the new bytes that
 /// follow the range, and those. The ranges rise and do not overlap. Apply only copies bytes, so no rule of JSON is a format.
@@ -10,6 +10,11 @@ namespace Gache.Store.Effects;
 public static class DocumentSplice
 {
     private const int PieceHeadBytes = 3 * sizeof(uint);
+
+    /// <summary>A comparison keeps no shorter range, because each costs a copy of its own.</summary>
+    private const int MinComparedBytes = 64;
+
+    private const int MinSkippedBytes = 4, MaxSkippedBytes = 1_024;
 
     /// <summary>Appends a piece that keeps the old text between two indexes, and then adds bytes.</summary>
     public static void WritePiece(ByteWriter splice, int start, int end, ReadOnlySpan<byte> added)
@@ -45,6 +50,27 @@ public static class DocumentSplice
             added.CopyTo(text[kept.Length..]);
             text = text[(kept.Length + added.Length)..];
         }
+    }
+
+    /// <summary>Finds the ranges that two texts have at the same offsets. Returns null if they are less than half of the new one.</summary>
+    internal static List<KeptRange>? Compare(ReadOnlySpan<byte> old, ReadOnlySpan<byte> text)
+    {
+        List<KeptRange> kept = [];
+        int keptBytes = 0;
+        for (int at = 0, skipped = MinSkippedBytes; at < Math.Min(old.Length, text.Length); at += skipped)
+        {
+            int same = old[at..].CommonPrefixLength(text[at..]);
+            if (same >= MinComparedBytes)
+            {
+                kept.Add(new KeptRange(at, at, same));
+                (keptBytes, skipped) = (keptBytes + same, MinSkippedBytes);
+            }
+            else skipped = Math.Min(2 * skipped, MaxSkippedBytes); // so texts that are not alike cost few steps
+
+            at += same;
+        }
+
+        return 2 * keptBytes >= text.Length ? kept : null;
     }
 
     /// <summary>Returns the ranges of a first text that are left after one more splice, given those that were left before.</summary>

@@ -65,6 +65,9 @@ internal enum EffectKind : byte
     /// <summary>Hides all keys of databases, from level 10 on. Its count is the work of a slice that deletes them.</summary>
     /// <remarks>It has no key, and its value is a <see cref="DatabaseFlush"/>. That may name database 0 from level 11 on.</remarks>
     DeferredFlush = 19,
+
+    /// <summary>Changes a large string, with a new revision, from level 11 on. Its value is a <see cref="DocumentSplice"/>.</summary>
+    SpliceString = 20,
 }
 
 /// <summary>One physical change.</summary>
@@ -89,8 +92,8 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     public ReadOnlySpan<byte> Key { get; } = key;
 
     /// <summary>True if the effect changes a key of the store. All others name their slot.</summary>
-    public bool IsOfKey =>
-        Kind is <= EffectKind.PutHead or EffectKind.EditHead or EffectKind.Splice or EffectKind.CopyValue or EffectKind.SpliceDocument;
+    public bool IsOfKey => Kind is <= EffectKind.PutHead or EffectKind.EditHead or EffectKind.Splice or EffectKind.CopyValue
+        or EffectKind.SpliceDocument or EffectKind.SpliceString;
 
     public int Slot { get; init; }
 
@@ -111,7 +114,8 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish
         or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice or EffectKind.SpliceDocument
-        or EffectKind.CopyItems or EffectKind.CopyValue or EffectKind.AppendItems or EffectKind.ThinItems or EffectKind.DeferredFlush;
+        or EffectKind.CopyItems or EffectKind.CopyValue or EffectKind.AppendItems or EffectKind.ThinItems or EffectKind.DeferredFlush
+        or EffectKind.SpliceString;
 
     private bool IsValid => Key.IsEmpty == (Kind is EffectKind.Flush or EffectKind.DeferredFlush) && Slot < Slots.Slot.Count
         && Value.Length <= StoreLimits.MaxStoredBytes && FitsItsKind;
@@ -122,7 +126,8 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.PutHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CollectionHead.IsOne(Value),
         EffectKind.EditHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CompactEdit.AreSome(Value),
         EffectKind.Splice => Key.Length <= StoreLimits.MaxLongKeyBytes && ValueSplice.IsOne(Value),
-        EffectKind.SpliceDocument => Key.Length <= StoreLimits.MaxLongKeyBytes && DocumentSplice.LengthAfter(Value) > 0,
+        EffectKind.SpliceDocument or EffectKind.SpliceString =>
+            Key.Length <= StoreLimits.MaxLongKeyBytes && DocumentSplice.LengthAfter(Value) > 0,
         EffectKind.Publish => Key.Length <= StoreLimits.MaxTopicBytes,
         EffectKind.PutItem or EffectKind.SetItemDue => ItemKeys.IsOfItem(Key),
         EffectKind.EditRun => ItemKeys.IsOfItem(Key) && CompactEdit.AreSome(Value),

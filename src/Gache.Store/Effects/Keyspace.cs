@@ -79,6 +79,9 @@ public abstract class Keyspace
     /// <summary>Sets a key to the hash or the list in a <see cref="PackedValue"/>, as <see cref="Put"/> does.</summary>
     public virtual void PutPacked(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) => Refuse(CommandEnd.Failed);
 
+    /// <summary>Sets a string, as <see cref="Put"/> does. If it is large and like the old one, the log gets only the difference.</summary>
+    public virtual void Revise(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) => Put(key, value, expiry);
+
     /// <summary>Overwrites a part of a string without a copy of the rest. The string grows with zeros if it must.</summary>
     /// <returns>False if nothing was changed. The caller must <see cref="Put"/> the whole value then.</returns>
     public virtual bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part) => false;

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Items;
 
@@ -46,22 +47,35 @@ public sealed partial class Rehearsal
         if (changed.GetValueOrDefault(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
         if (!TryFind(slot, source, out BlockRecord record) || !record.IsLarge || record.IsHead) return false;
         if (Store.Cold.MayHold(source.Span) || Store.Cold.MayHold(target.Span)) return false;
-        PutOrdinary(target, record.Value, expiry); // a large value is outside the blocks, so no change moves it
+        if (source.Span.SequenceEqual(target.Span))
+        {
+            ulong due = DueOf(slot, target, expiry);
+            if (TryChange(slot, target, record.ValueLength)) table.CopyValue(slot, target.Span, KeyVersion.Pending, source.Span, due);
+        }
+        else PutOrdinary(target, record.Value, expiry); // a large value is outside the blocks, so no change moves it
+
         if (IsRefused) return true;
         CollectionsMarshal.GetValueRefOrNullRef(changed, target).Source = source;
         hasCopiedValues = true;
         return true;
     }
 
-    /// <summary>Copies a value or a document through the log. Does nothing if the source is missing.</summary>
+    /// <summary>Copies a value or a document through the log. A document that keeps its key is not logged again.</summary>
     private void CopyBytes(ReadOnlyMemory<byte> source, ReadOnlyMemory<byte> target, Expiry expiry)
     {
         StoredKey found = Find(source);
         if (!found.Exists) return;
         Spend(found.Value.Length + found.Document.Length);
-        if (!found.Document.IsEmpty) PutDocument(target, found.Document.ToArray(), expiry);
-        else if (found.Head is not null) PutStringRecord(target, found.Value.ToArray(), expiry);
-        else PutOrdinary(target, found.Value.ToArray(), expiry);
+        if (found.Head is null) PutOrdinary(target, found.Value.ToArray(), expiry);
+        else if (found.Document.IsEmpty) PutStringRecord(target, found.Value.ToArray(), expiry);
+        else if (!source.Span.SequenceEqual(target.Span)) PutDocument(target, found.Document.ToArray(), expiry);
+        else
+        {
+            var keepsAll = new ByteWriter();
+            DocumentSplice.WritePiece(keepsAll, 0, found.Document.Length, added: default);
+            SpliceDocument(target, keepsAll.Written);
+            SetExpiry(target, expiry);
+        }
     }
 
     /// <summary>Writes the effects of copied values, before any other effect on a key can change their sources.</summary>

@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
 using Gache.Store.Blocks;
+using Gache.Store.Commands;
 using Gache.Store.Items;
 
 namespace Gache.Store.Effects;
 
-/// <summary>JSON documents. All splices of a key in one command, script or transaction become one effect.</summary>
+/// <summary>JSON documents, and large strings. All splices of a document in one command, script or transaction become one effect.</summary>
 public sealed partial class Rehearsal
 {
     private const int WorkOfKeptRange = 32;
@@ -35,10 +36,30 @@ public sealed partial class Rehearsal
         CollectionsMarshal.GetValueRefOrNullRef(changed, key).Kept = DocumentSplice.Compose(kept, splice);
     }
 
-    private void WriteDocumentSplice(ReadOnlySpan<byte> key, BlockRecord now, List<KeptRange> kept)
+    /// <inheritdoc/>
+    public override void Revise(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
     {
-        ReadOnlySpan<byte> splice = DocumentSplice.Encode(kept, DocumentRecord.TextOf(now.Value), encodedSplice);
-        Write(new KeyEffect(EffectKind.SpliceDocument, key) { Due = now.Due, Value = splice });
+        ReadOnlySpan<byte> old = FindSpliceable(key, value);
+        if (!old.IsEmpty && old.SequenceEqual(value) && TryCopyValue(key, key, expiry)) return;
+        List<KeptRange>? kept = old.IsEmpty ? null : DocumentSplice.Compare(old, value);
+        Put(key, value, expiry);
+        if (kept is not null && !IsRefused) CollectionsMarshal.GetValueRefOrNullRef(changed, key).Kept = kept;
+    }
+
+    /// <summary>Returns the string that apply will find under a key. It is empty if the log must get all of a new value.</summary>
+    private ReadOnlySpan<byte> FindSpliceable(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (value.Length is <= BlockRecord.InlineBytesMax or > StoreLimits.MaxValueBytes) return default;
+        if (Store.FeatureLevel < FeatureGates.SplicedStrings || Store.Cold.MayHold(key.Span)) return default;
+        if (changed.GetValueOrDefault(key).ValueBytes is not null || !TryReach(key, out int slot)) return default;
+        if (!TryFind(slot, key, out BlockRecord old) || old.IsHead || old.ValueLength > StoreLimits.MaxValueBytes) return default;
+        return PackedValue.HasMagic(value) || PackedValue.HasMagic(old.Value) ? default : old.Value;
+    }
+
+    private void WriteKeptRanges(ReadOnlySpan<byte> key, BlockRecord now, List<KeptRange> kept)
+    {
+        ReadOnlySpan<byte> splice = DocumentSplice.Encode(kept, now.IsHead ? DocumentRecord.TextOf(now.Value) : now.Value, encodedSplice);
+        Write(new KeyEffect(now.IsHead ? EffectKind.SpliceDocument : EffectKind.SpliceString, key) { Due = now.Due, Value = splice });
         NoteUnlogged(Math.Max(0, now.Value.Length - splice.Length));
         encodedSplice.ClearAndTrim(KeptBytes);
     }

@@ -84,6 +84,7 @@ public sealed partial class Rehearsal
         else if (effect.Kind == EffectKind.EditHead) table.Edit(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
         else if (effect.Kind == EffectKind.Splice) table.Splice(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
         else if (effect.Kind == EffectKind.CopyValue) table.CopyValue(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
+        else if (effect.Kind == EffectKind.SpliceString) table.SpliceString(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
         else if (effect.Kind == EffectKind.SpliceDocument)
             table.SpliceDocument(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
         else table.Set(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due, isHead: effect.Kind == EffectKind.PutHead);

@@ -171,6 +171,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!TryFind(slot, key, out BlockRecord record)) return false;
         if (!record.IsLarge || record.IsHead || PackedValue.MayResultFrom(record.Value, offset, part)) return false;
         LargeBytes value = record.Large;
+        if (!value.HasOneReference) return false; // a copy onto the key itself shares the bytes with the old record
         int length = Math.Max(oldLength, offset + part.Length);
         if (!TryChange(slot, key, length, copiedBytes: length > value.Length ? length : part.Length)) return false;
         if (length > value.Length)
@@ -411,7 +412,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                     Write(new KeyEffect(EffectKind.Splice, key.Span) { Due = now.Due, Value = splice.Encode(now.Value, encodedSplice) });
                     changes += now.Value.Length / BytesOfOneChange;
                 }
-                else if (change.Kept is { Count: > 0 } kept) WriteDocumentSplice(key.Span, now, kept);
+                else if (change.Kept is { Count: > 0 } kept) WriteKeptRanges(key.Span, now, kept);
                 else Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = kind == EffectKind.SetDue ? default : now.Value });
             }
             else if (change.OldBytes > 0)
@@ -458,7 +459,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="Edited">Its compact items, if nothing else has changed its value. Their edits then lead to that value.</param>
     /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
     /// <param name="Source">The key that had its last value before the command; empty if the value is no such copy.</param>
-    /// <param name="Kept">The rest of its document from before the command, if only splices have changed it.</param>
+    /// <param name="Kept">The rest of its document or string from before the command, if only splices have changed it.</param>
     /// <param name="Old">Its size before the command, if a limit of listed or indexed keys counts it.</param>
     private record struct ChangedKey(
         int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null,

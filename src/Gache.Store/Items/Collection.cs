@@ -35,11 +35,15 @@ public sealed partial class Collection
     /// <summary>A read from disk may take as long as this many removals.</summary>
     private const int RemovalsPerRead = 1_024;
 
+    /// <summary>Passing this many items takes less time than a search.</summary>
+    private const int ItemsPerSearch = 8;
+
     private readonly AppliedKeys keys;
     private readonly SlotTable table;
     private byte[] state;
     private long count;
     private (long Version, long Rank) firstRank = (-1, 0);
+    private (long Version, AscendingSearch? Search) ascending = (-1, null);
 
     internal Collection(AppliedKeys keys, SlotTable table, int slot, ReadOnlyMemory<byte> key, ValueKind kind, BlockRecord? record)
     {
@@ -136,6 +140,14 @@ public sealed partial class Collection
 
             return firstRank.Rank;
         }
+    }
+
+    /// <summary>Announces searches for ascending keys, before any key or item changes. This is only a hint.</summary>
+    /// <param name="searches">Their number. If they are many, each goes on where the last one has ended.</param>
+    public void ExpectAscending(long searches)
+    {
+        if (Compact is null && Exists && ascending.Version != table.Version && searches * ItemsPerSearch >= Items)
+            ascending = (table.Version, new AscendingSearch(table.Blocks, Tree));
     }
 
     /// <summary>Finds the value of an item.</summary>
@@ -310,7 +322,9 @@ public sealed partial class Collection
         if (!Exists) return false;
         Span<byte> stored = Stored(key, stackalloc byte[ItemKeys.MaxBytes]);
         BlockForest blocks = table.Blocks;
-        bool isFound = table.IsRehearsing ? blocks.TryFindToChange(Tree, stored, out record) : blocks.TryFind(Tree, stored, out record);
+        bool isFound = ascending.Version == table.Version ? ascending.Search!.TryFind(stored, out record)
+            : table.IsRehearsing ? blocks.TryFindToChange(Tree, stored, out record)
+            : blocks.TryFind(Tree, stored, out record);
         return isFound && Shows(record);
     }
 

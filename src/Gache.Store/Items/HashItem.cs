@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 
 namespace Gache.Store.Items;
@@ -18,18 +19,19 @@ public readonly ref struct HashItem
     private readonly ReadOnlySpan<byte> rest;
 
     /// <summary>Reads an item.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public HashItem(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool hasShortNumber)
     {
         written = key[ItemName.ScatterBytes..];
-        var reader = new ByteReader(value);
-        Number = hasShortNumber ? reader.ReadVarUInt64() : reader.ReadUInt64();
-        Value = value[^reader.Remaining..];
+        Number = ReadNumber(value, hasShortNumber, out int numberBytes);
+        Value = value[numberBytes..];
         if (!ItemName.HasRest(written)) return;
         rest = Value.Slice(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(Value));
         Value = Value[(sizeof(int) + rest.Length)..];
     }
 
     /// <summary>Reads an item of either form. A compact hash has its fields in the order in which they were added.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public HashItem(Collection hash, Item item)
     {
         if (!item.IsCompact)
@@ -56,12 +58,16 @@ public readonly ref struct HashItem
     public static ulong NextNumberOf(Collection hash) => BinaryPrimitives.ReadUInt64LittleEndian(hash.State);
 
     /// <summary>Returns <see cref="Field"/>. Only a long field needs a cold value.</summary>
-    public static ReadOnlySpan<byte> FieldOf(Collection hash, Item item) =>
-        IsColdWithShortField(item) ? item.Key[ItemName.ScatterBytes..] : new HashItem(hash, item).Field;
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static ReadOnlySpan<byte> FieldOf(Collection hash, Item item) => item.IsCompact ? item.Key
+        : ItemName.HasRest(item.Key[ItemName.ScatterBytes..]) ? new HashItem(item.Key, item.Value, hash.HasShortNumbers).Field
+        : item.Key[ItemName.ScatterBytes..];
 
     /// <summary>Returns <see cref="Number"/>, usually without reading a cold value.</summary>
-    public static ulong NumberOf(Collection hash, Item item) =>
-        item.Bytes.IsCold && ColdNumberOf(hash, item) is { } known ? known.Number : new HashItem(hash, item).Number;
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static ulong NumberOf(Collection hash, Item item) => item.IsCompact ? (ulong)item.Rank
+        : item.Bytes.IsCold && ColdNumberOf(hash, item) is { } known ? known.Number
+        : ReadNumber(item.Value, hash.HasShortNumbers, out _);
 
     /// <summary>Returns the length of <see cref="Value"/>, usually without reading a cold value.</summary>
     public static int ValueLengthOf(Collection hash, Item item) => IsColdWithShortField(item) && ColdNumberOf(hash, item) is { } known
@@ -75,6 +81,16 @@ public readonly ref struct HashItem
         else writer.WriteUInt64(number);
         if (ItemName.RestOf(field) is { IsEmpty: false } rest) writer.WriteBlob(rest);
         writer.WriteBytes(value);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static ulong ReadNumber(ReadOnlySpan<byte> value, bool isShort, out int length)
+    {
+        length = isShort ? 1 : sizeof(ulong);
+        if (!isShort) return BinaryPrimitives.ReadUInt64LittleEndian(value);
+        ulong number = value[0] & 0x7Fu;
+        for (; value[length - 1] >= 0x80; length++) number |= (ulong)(value[length] & 0x7F) << (7 * length);
+        return number;
     }
 
     private static bool IsColdWithShortField(Item item) => item.Bytes.IsCold && !ItemName.HasRest(item.Key[ItemName.ScatterBytes..]);

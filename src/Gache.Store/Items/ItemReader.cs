@@ -17,7 +17,12 @@ public ref struct ItemReader
     private readonly AppliedKeys keys;
     private readonly SlotTable table;
     private readonly int step;
-    private BlockCursor cursor;
+    private BlockCursor cursor; // only its leaf is up to date
+    private BlockRecords leaf;
+    private int leafCount;
+    private int index; // in the leaf
+    private BlockRecord record;
+    private Item compactItem;
     private long version = -1; // of the table, when the cursor was placed
     private long rank;
     private long left;
@@ -25,10 +30,16 @@ public ref struct ItemReader
     internal ItemReader(Collection collection, AppliedKeys keys, SlotTable table, long first, long most, int step) =>
         (this.collection, this.keys, this.table, this.step, rank, left) = (collection, keys, table, step, first - step, most);
 
-    /// <summary>The present item.</summary>
-    public Item Current { get; private set; }
+    /// <summary>The present item. Get it before any key or item changes.</summary>
+    public readonly Item Current
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)] // so the caller keeps the item in registers
+        get => compactItem.IsCompact ? compactItem : new Item(record, rank);
+    }
 
-    internal readonly BlockRecord Record => cursor.Record;
+    internal readonly BlockRecord Record => record;
+
+    internal readonly long Rank => rank;
 
     /// <summary>Returns this reader.</summary>
     public readonly ItemReader GetEnumerator() => this;
@@ -36,32 +47,49 @@ public ref struct ItemReader
     /// <summary>Moves to the next item. Returns false if there is none.</summary>
     public bool MoveNext()
     {
-        while (TryStep())
-            if (Current.Due == 0 || collection.Shows(cursor.Record)) return true;
+        while (left > 0 && (ulong)(rank + step) < (ulong)collection.Items && !keys.IsRefused)
+        {
+            (rank, left) = (rank + step, left - 1);
+            if (version == table.Version && (uint)(index + step) < (uint)leafCount) index += step;
+            else if (!TryEnterLeaf()) return true;
+            BlockRecord next = record = leaf[index];
+            if (next.Flags == 0) keys.Spend(WorkOfItem + next.Length);
+            else if (!MeetFlagged()) continue;
+            return true;
+        }
 
         return false;
     }
 
-    private bool TryStep()
+    /// <summary>Moves to the leaf of the present rank. Returns false after it has read a compact item instead.</summary>
+    private bool TryEnterLeaf()
     {
-        rank += step;
-        if (left <= 0 || rank < 0 || rank >= collection.Items || keys.IsRefused) return false;
-        left--;
         if (collection.Compact is not null)
         {
-            Current = collection.At(rank);
-            return true;
+            compactItem = collection.At(rank);
+            return false;
         }
 
-        if (version != table.Version) collection.Seek(ref cursor, rank);
-        else if (step > 0) cursor.MoveNext();
-        else cursor.MoveBack();
+        if (version == table.Version)
+        {
+            cursor.Path.Set(0, cursor.Path.Leaf, index);
+            if (step > 0) cursor.MoveNext();
+            else cursor.MoveBack();
+        }
+        else collection.Seek(ref cursor, rank);
+
+        (leaf, leafCount, index) = (cursor.Path.Leaf.Records, cursor.Path.Leaf.Count, cursor.Path.IndexAt(0));
         version = table.Version;
-        BlockRecord record = cursor.Record;
-        Current = new Item(record, rank);
-        if (record.IsLarge) keys.Found?.Note(collection.Tree, cursor.Record);
-        keys.Spend(WorkOfItem + (record.IsLarge ? cursor.Record.LengthWithKey + (Current.Bytes.Length / BytesOfWork) : record.Length));
+        compactItem = default;
         return true;
+    }
+
+    /// <summary>Counts the work of a record with flags. Returns false if it has expired.</summary>
+    private readonly bool MeetFlagged()
+    {
+        if (record.IsLarge) keys.Found?.Note(collection.Tree, record);
+        keys.Spend(WorkOfItem + (record.IsLarge ? record.LengthWithKey + (record.ValueLength / BytesOfWork) : record.Length));
+        return collection.Shows(record);
     }
 }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
@@ -28,11 +29,12 @@ public readonly struct ItemsByRank
         long count = last - first + 1;
         if (ranks.Length <= 1 + (count / ItemsPerSearch)) return;
         records = keys.NewArray<BlockRecord>(count);
-        for (ItemReader reader = collection.Read(first, count); reader.MoveNext();) records[reader.Current.Rank - first] = reader.Record;
+        for (ItemReader reader = collection.Read(first, count); reader.MoveNext();) records[reader.Rank - first] = reader.Record;
         if (!keys.IsRefused) version = table.Version;
     }
 
     /// <summary>Returns the item that has one of the announced ranks.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Item At(long rank)
     {
         if (version != table.Version) return collection.At(rank);

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
+using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store.Memory;
 
@@ -60,6 +61,13 @@ internal sealed class SlotOwnership
     /// <summary>Returns true if this shard serves the slot. Any thread may call this, but the answer is exact only for the thread that owns the store.</summary>
     public bool IsServed(int slot) => phases[slot].IsServed()
         || (Planted.Is(PlantedFault.HandedSlotServed) && phases[slot] == SlotPhase.Handed);
+
+    /// <summary>Returns the first slot from one on that is not <see cref="SlotPhase.Owned"/>, or the number of slots.</summary>
+    public int EndOfOwned(int slot)
+    {
+        int owned = MemoryMarshal.AsBytes(phases.AsSpan(slot)).IndexOfAnyExcept((byte)SlotPhase.Owned);
+        return owned < 0 ? Slot.Count : slot + owned;
+    }
 
     /// <summary>Asks for the memory that <see cref="IsServed"/> reads.</summary>
     public void ReadAhead(int slot) => Prefetch.Line(ref phases[slot]);

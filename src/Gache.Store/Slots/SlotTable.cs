@@ -276,12 +276,33 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         return value;
     }
 
-    /// <summary>Sets a key to a copy of the large value that a key has. The two may be the same.</summary>
+    /// <summary>Applies a <see cref="DocumentSplice"/> to a string. Returns the new value, which is valid until the next change.</summary>
+    public ReadOnlySpan<byte> SpliceString(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> splice, ulong due)
+    {
+        ReadOnlySpan<byte> old = Blocks.TryFind(slot, key, out BlockRecord record) && !record.IsHead ? record.Value : default;
+        int length = DocumentSplice.LengthAfter(splice, old.Length);
+        Invariant.Holds(!old.IsEmpty && length > BlockRecord.InlineBytesMax, "a splice lacks its large string");
+        LargeBytes large = LargeBytes.Allocate(slot, key, length, ledger);
+        DocumentSplice.Apply(old, splice, large.Bytes);
+        if (!IsRehearsing) large.Seal();
+        Set(slot, key, revision, IsRehearsing ? large : Cold.Wrap(large, place: null), due);
+        Blocks.TryFind(slot, key, out record);
+        return record.Value;
+    }
+
+    /// <summary>Sets a key to a copy of the large value that a key has. If the two are the same, the bytes stay where they are.</summary>
     public void CopyValue(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> source, ulong due)
     {
         bool isFound = Blocks.TryFind(Slot.Of(source), source, out BlockRecord record);
         Invariant.Holds(isFound && record.IsLarge && !record.IsHead, "a copy lacks its value");
-        Set(slot, key, revision, record.Value, due);
+        if (!key.SequenceEqual(source) || record.Large.IsStub)
+        {
+            Set(slot, key, revision, record.Value, due);
+            return;
+        }
+
+        record.Large.AddReference(); // the old record releases its own reference
+        Set(slot, key, revision, record.Large, due);
     }
 
     /// <summary>Applies edits to the run at a place, or to a new one. Returns the length of its value.</summary>

@@ -39,7 +39,7 @@ public sealed class LoggedSourceTests : IDisposable
         Apply(model, FeatureLevels.Encode(FeatureLevels.Latest));
         model.FollowOverflowOption(CacheKeys.ParseOverflow("db0", out _), isAlone: true); // copies of listed keys log their bytes
         var pending = new Queue<byte[]>();
-        for (int round = 1; round <= 400; round++)
+        for (int round = 1; round <= 1_000; round++)
         {
             (string expected, string seen) = ("", "");
             var now = new Moment((ulong)round);
@@ -69,6 +69,21 @@ public sealed class LoggedSourceTests : IDisposable
         Assert.InRange(effects.Changes, 3_900, 10_000);
         Apply(Store, entry);
         Assert.InRange(Store.DerivedBytes, 1_000_000, 1_200_000);
+    }
+
+    [Fact]
+    public void Searches_that_were_announced_as_ascending_are_right_in_any_order()
+    {
+        Store.Run(Other, static keys =>
+        {
+            Collection set = keys.Open(Other, ValueKind.Set)!;
+            for (int i = 10; i < 3_000; i += 2) set.Put(Encoding.ASCII.GetBytes($"{i:d12}"), []);
+            set.Count = set.Items;
+            set.ExpectAscending(set.Items);
+            var dice = new Random(1);
+            for (int round = 0, at = 0; round < 10_000; round++, at = (at + dice.Next(3_097, dice.Next(20) == 0 ? 3_200 : 3_106)) % 3_100)
+                Assert.Equal(at is >= 10 and < 3_000 && at % 2 == 0, set.Contains(Encoding.ASCII.GetBytes($"{at:d12}")));
+        });
     }
 
     [Fact]
@@ -196,7 +211,7 @@ public sealed class LoggedSourceTests : IDisposable
         {
             (byte[] key, byte[] target) = (Names[dice.Next(Names.Length)], Names[dice.Next(Names.Length)]);
             Expiry expiry = dice.Next(4) == 0 ? new Expiry(ExpiryKind.After, (ulong)dice.Next(1, 4)) : Expiry.Never;
-            switch (dice.Next(18))
+            switch (dice.Next(21))
             {
                 case 0 or 1:
                     keys.Put(key, StoreDriver.Value(dice.Next(2_040, dice.Next(2) == 0 ? 2_050 : 9_000), dice.Next()), expiry);
@@ -205,7 +220,7 @@ public sealed class LoggedSourceTests : IDisposable
                     keys.SetExpiry(key, expiry);
                     break;
                 case 3:
-                    keys.TryPatch(key, dice.Next(10_000), "patch"u8);
+                    Patch(keys, key, dice.Next(10_000));
                     break;
                 case 4 or 5 when keys.Open(key, ValueKind.List) is { } list:
                     list.Append(dice.Next(1, 100), dice.Next(10) == 0 ? 2_500 : dice.Next(100));
@@ -219,6 +234,12 @@ public sealed class LoggedSourceTests : IDisposable
                 case 9 or 10 when keys.Open(key, ValueKind.List) is { Exists: true } list:
                     Thin(list, dice.Next(2, 5));
                     break;
+                case 11 or 12 or 13:
+                    int most = dice.Next(3) == 0 ? 1 : 40;
+                    byte[] revised = [.. keys.Find(key).Value, .. new byte[dice.Next(most)]];
+                    for (int i = dice.Next(most); i > 0 && revised.Length > 0; i--) revised[dice.Next(revised.Length)]++;
+                    keys.Revise(key, revised.AsSpan(..^Math.Min(revised.Length, dice.Next(most))), expiry);
+                    break;
                 default:
                     keys.Copy(key, target, expiry, removesSource: dice.Next(2) == 0);
                     break;
@@ -226,6 +247,16 @@ public sealed class LoggedSourceTests : IDisposable
         }
 
         return seen;
+    }
+
+    /// <summary>Overwrites a part of a string, in place if the rehearsal allows that.</summary>
+    private static void Patch(Rehearsal keys, byte[] key, int offset)
+    {
+        if (keys.TryPatch(key, offset, "patch"u8) || keys.Find(key).Value is not { IsEmpty: false } old) return;
+        byte[] value = new byte[Math.Max(old.Length, offset + "patch"u8.Length)];
+        old.CopyTo(value);
+        "patch"u8.CopyTo(value.AsSpan(offset));
+        keys.Put(key, value, Expiry.Keep);
     }
 
     /// <summary>Adds items. A few are large, and a few come too late or twice.</summary>

@@ -80,6 +80,20 @@ internal sealed class RandomCommands(Random dice)
         return rehearsal.End() is [_, ..] entries && !Chance(4) ? entries : [EffectsEntry.EncodeEmpty(now)];
     }
 
+    /// <summary>Returns an entry that changes a few bytes of one large string, or stores it first.</summary>
+    public byte[] NextRevision(KeyValueStore store, ulong time)
+    {
+        var rehearsal = new Rehearsal(store, maxEntryBytes: 8 << 20);
+        var now = new Moment(time, Date: 1_000_000 + time);
+        byte[] key = Bytes($"{Pick(Tags)}0"), value = new byte[dice.Next(3_000, 3_100)];
+        value[dice.Next(value.Length)] = 1;
+        rehearsal.Begin(now);
+        rehearsal.BeginCommand(Slot.Of(key), null);
+        rehearsal.Revise(key, value, Chance(3) ? new Expiry(ExpiryKind.After, NextTtl()) : Expiry.Keep);
+        rehearsal.EndCommand(out _);
+        return rehearsal.End() is [var entry] ? entry : EffectsEntry.EncodeEmpty(now);
+    }
+
     private void ChangeCollection(Rehearsal rehearsal, byte[] key, Expiry expiry)
     {
         if ((rehearsal.Open(key, ValueKind.List) ?? rehearsal.Create(key, ValueKind.List, expiry)) is not { } list) return;

@@ -33,7 +33,7 @@ internal static class DumpCommands
         if (bytes > int.MaxValue / 2) context.Stored.Refuse(CommandEnd.TooMuchMemory);
         context.Keys.Spend(CopiesOfPayload * bytes);
         if (!context.Stored.MayAllocate(CopiesOfPayload * bytes)) return;
-        if (DumpedValue.Read(context, args[1]) is { } value) context.Reply.Bulk(RdbPayload.Write(value));
+        if (DumpedValue.Read(context, args[1]) is { } value) RdbPayload.Write(value, context.Reply.Bulk);
         else context.Reply.Null();
     }
 

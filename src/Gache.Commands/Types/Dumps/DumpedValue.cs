@@ -11,7 +11,8 @@ public static class DumpedValue
     /// <summary>The bytes of a large value that are copied at a time.</summary>
     internal const int PieceBytes = 64 * 1024;
 
-    private const int MaxPageItems = 256;
+    /// <summary>The most items that are copied at a time.</summary>
+    internal const int MaxPageItems = 256;
 
     /// <summary>The work of copying and encoding an item, beside its bytes (see <see cref="Keyspace.Spend"/>).</summary>
     private const int WorkOfItem = 512;
@@ -25,7 +26,7 @@ public static class DumpedValue
         ValueKind kind = context.KindOf(found);
         Collection? items = found.Head is { HasItems: true } ? context.Keys.Open(key, kind) : null;
         RdbValue value = DataType.Of(kind).Dump(context, found, items);
-        return value with { Items = value.Items.TakeWhile(_ => TrySpend(context.Keys)) };
+        return value.Items is RdbPages ? value : value with { Items = value.Items.TakeWhile(_ => TrySpend(context.Keys)) };
     }
 
     /// <summary>Returns an expiry in milliseconds since 1970, given the date from which a time to live counts; null for none.</summary>
@@ -38,6 +39,22 @@ public static class DumpedValue
         keys.Spend(WorkOfItem);
         return !keys.IsRefused;
     }
+
+    /// <summary>Lists the first items of a collection. None of them may have an expiry.</summary>
+    internal static RdbPages Pages(DatabaseKeys keys, Collection items, long count, Action<Item, RdbSink> add) =>
+        new(count, (first, sink) =>
+        {
+            (int read, int bytes) = (0, 0);
+            foreach (Item item in items.Read(first, Math.Min(count - first, MaxPageItems)))
+            {
+                keys.Spend(WorkOfItem * item.Elements);
+                add(item, sink);
+                read++;
+                if ((bytes += item.Value.Length) >= PieceBytes) break;
+            }
+
+            return read;
+        });
 
     /// <summary>Copies items page by page, because an iterator cannot hold the store's reader.</summary>
     internal static IEnumerable<T> Copy<T>(Collection items, long first, long count, Func<Item, T> copy)

@@ -93,15 +93,22 @@ internal sealed class HashType() : DataType(ValueKind.Hash, "hash")
         return fields;
     }
 
-    private static IEnumerable<RdbItem> FieldsOf(CommandContext context, Collection hash)
+    private static RdbPages FieldsOf(CommandContext context, Collection hash)
     {
         long[] ranks = HashItems.RanksByAge(context, hash);
         ItemsByRank items = hash.ByRank(ranks);
-        return ranks.Select(rank =>
+        return new RdbPages(ranks.Length, (first, sink) =>
         {
-            Item item = items.At(rank);
-            var field = new HashItem(hash, item);
-            return new RdbField(field.Field.ToArray(), field.Value.ToArray(), DumpedValue.DateOf(hash.ExpiryOf(item), context.Keys.Date));
+            (int read, int most) = (0, (int)Math.Min(ranks.Length - first, DumpedValue.MaxPageItems));
+            for (int bytes = 0; read < most && bytes < DumpedValue.PieceBytes && DumpedValue.TrySpend(context.Keys); read++)
+            {
+                Item item = items.At(ranks[first + read]);
+                var field = new HashItem(hash, item);
+                sink.AddField(field.Field, field.Value, hash.MayExpire ? DumpedValue.DateOf(hash.ExpiryOf(item), context.Keys.Date) : null);
+                bytes += item.Bytes.Length;
+            }
+
+            return read;
         });
     }
 }

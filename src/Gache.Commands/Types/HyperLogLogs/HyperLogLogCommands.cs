@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -13,6 +14,7 @@ internal static class HyperLogLogCommands
     private const int WorkOfPass = 4 * HyperLogLog.Registers;
 
     private const int WorkOfElement = 64;
+    private const string Corrupted = "INVALIDOBJ Corrupted HLL object detected";
 
     /// <summary>No valid value is this long. So these bytes of a longer string give the same error as all of them.</summary>
     private const int MaxReadBytes = 4 * HyperLogLog.Registers;
@@ -32,6 +34,7 @@ internal static class HyperLogLogCommands
     private static CommandRow Row(string name, string syntax, string summary, KeyAccess access, CommandFunction run) =>
         new(name, CommandGroup.Strings, syntax, -2, summary) { Keys = KeyPositions.All, Access = access, Run = run, Traits = Cardinality };
 
+    [SkipLocalsInit]
     private static void Add(CommandContext context, in RespArgs args)
     {
         if (!TryFind(context, args[1], out HyperLogLogValue value, out bool exists)) return;
@@ -65,17 +68,38 @@ internal static class HyperLogLogCommands
     private static void Count(CommandContext context, in RespArgs args)
     {
         if (!TryFind(context, args[1], out HyperLogLogValue value, out _)) return;
-        if (args.Count == 2 && value.CachedCount is { } count)
-        {
-            context.Reply.Number(count);
-            return;
-        }
-
-        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
         context.Keys.Spend(WorkOfPass);
-        if (TryUnite(context, args, registers, out _)) context.Reply.Number(HyperLogLog.Estimate(registers));
+        long? count = args.Count == 2 ? value.CachedCount ?? CountOne(context, value) : CountUnion(context, args);
+        if (count is { } known) context.Reply.Number(known);
     }
 
+    [SkipLocalsInit]
+    private static long? CountOne(CommandContext context, HyperLogLogValue value)
+    {
+        context.Keys.Spend(WorkOfPass); // also for a known count, so that the work depends on the state alone
+        UInt128 hash = RecentCounts.HashOf(value);
+        if (RecentCounts.Find(hash) is { } known) return known;
+        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
+        registers.Clear();
+        if (!value.TryMergeInto(registers))
+        {
+            context.Fail(Corrupted);
+            return null;
+        }
+
+        long count = HyperLogLog.Estimate(registers);
+        RecentCounts.Add(hash, count);
+        return count;
+    }
+
+    [SkipLocalsInit]
+    private static long? CountUnion(CommandContext context, in RespArgs args)
+    {
+        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
+        return TryUnite(context, args, registers, out _) ? HyperLogLog.Estimate(registers) : null;
+    }
+
+    [SkipLocalsInit]
     private static void Merge(CommandContext context, in RespArgs args)
     {
         Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
@@ -111,7 +135,7 @@ internal static class HyperLogLogCommands
     private static bool TryMerge(CommandContext context, HyperLogLogValue value, scoped Span<byte> registers)
     {
         context.Keys.Spend(WorkOfPass);
-        return value.TryMergeInto(registers) || context.Fail("INVALIDOBJ Corrupted HLL object detected");
+        return value.TryMergeInto(registers) || context.Fail(Corrupted);
     }
 
     private static bool TryStore(
@@ -121,7 +145,7 @@ internal static class HyperLogLogCommands
         ByteWriter value = CommandContext.BeginValue();
         old.WriteNext(registers, mayBeSparse, value);
         if (!context.Fits(value.Length)) return false;
-        context.Keys.Put(key, value.Written, Expiry.Keep);
+        context.Keys.Revise(key, value.Written, Expiry.Keep);
         context.Keys.Notify(KeyEvents.Strings, "pfadd"u8, key);
         return true;
     }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using Gache.Primitives;
 using static Gache.Commands.Types.HyperLogLogs.HyperLogLog;
@@ -32,6 +33,9 @@ internal readonly ref struct HyperLogLogValue
     public bool IsValid =>
         bytes.Length >= HeadBytes && bytes.StartsWith("HYLL"u8) && (IsDense ? bytes.Length == DenseBytes : bytes[FormAt] == 1);
 
+    /// <summary>The whole value.</summary>
+    public ReadOnlySpan<byte> Bytes => bytes;
+
     /// <summary>True for the dense form.</summary>
     public bool IsDense => bytes[FormAt] == 0;
 
@@ -48,12 +52,13 @@ internal readonly ref struct HyperLogLogValue
         {
             // Twelve bytes hold sixteen registers. Each load begins four bytes earlier, so that the last one ends with the value.
             var spread = Vector128.Create((byte)4, 5, 6, 6, 7, 8, 9, 9, 10, 11, 12, 12, 13, 14, 15, 15);
-            for (int i = 0, at = HeadBytes - 4; i < Registers; i += 16, at += 12)
+            ref byte first = ref MemoryMarshal.GetReference(bytes[(HeadBytes - 4)..DenseBytes]);
+            Span<Vector128<byte>> merged = MemoryMarshal.Cast<byte, Vector128<byte>>(registers[..Registers]);
+            for (int i = 0; i < merged.Length; i++)
             {
-                Vector128<uint> fours = Vector128.Shuffle(Vector128.Create(bytes.Slice(at, 16)), spread).AsUInt32();
+                Vector128<uint> fours = Vector128.Shuffle(Vector128.LoadUnsafe(ref first, 12 * (uint)i), spread).AsUInt32();
                 Vector128<uint> own = SixBits(fours, 0) | SixBits(fours << 2, 8) | SixBits(fours << 4, 16) | SixBits(fours << 6, 24);
-                Span<byte> merged = registers.Slice(i, 16);
-                Vector128.Max(own.AsByte(), Vector128.Create<byte>(merged)).CopyTo(merged);
+                merged[i] = Vector128.Max(own.AsByte(), merged[i]);
             }
 
             return true;
@@ -74,6 +79,7 @@ internal readonly ref struct HyperLogLogValue
     }
 
     /// <summary>Writes the value that replaces this one, with a stale count. It is sparse if it may be, and if that form fits.</summary>
+    [SkipLocalsInit]
     public void WriteNext(ReadOnlySpan<byte> registers, bool mayBeSparse, ByteWriter to)
     {
         Span<byte> head = stackalloc byte[HeadBytes];
@@ -84,7 +90,7 @@ internal readonly ref struct HyperLogLogValue
         head[FormAt] = 0;
         to.Clear();
         to.WriteBytes(head);
-        Span<byte> dense = stackalloc byte[DenseBytes - HeadBytes + 4]; // each store has four spare bytes
+        Span<byte> dense = to.GetSpan(DenseBytes - HeadBytes + 4); // each store has four spare bytes
         var gather = Vector128.Create((byte)0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 15, 15, 15, 15);
         for (int i = 0, at = 0; i < Registers; i += 16, at += 12)
         {
@@ -93,7 +99,7 @@ internal readonly ref struct HyperLogLogValue
             Vector128.Shuffle(fours.AsByte(), gather).CopyTo(dense[at..]);
         }
 
-        to.WriteBytes(dense[..^4]);
+        to.Advance(DenseBytes - HeadBytes);
     }
 
     /// <summary>Keeps six bits of each number, from this bit on.</summary>

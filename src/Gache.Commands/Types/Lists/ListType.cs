@@ -41,7 +41,7 @@ internal sealed class ListType() : DataType(ValueKind.List, "list")
     /// <inheritdoc/>
     internal override RdbValue Dump(CommandContext context, StoredKey found, Collection? items) => items is null
         ? new(Kind, Unpack(context.Keys, new PackedValue(found.Value)))
-        : new(Kind, DumpedValue.Copy(items, 0, items.Items, ElementsOf).SelectMany(static some => some));
+        : new(Kind, DumpedValue.Pages(context.Keys, items, items.Items, AddElements));
 
     /// <inheritdoc/>
     internal override bool TryRestore(CommandContext context, ReadOnlyMemory<byte> key, IEnumerable<RdbItem> items, out bool isCreated)
@@ -67,12 +67,15 @@ internal sealed class ListType() : DataType(ValueKind.List, "list")
         return elements;
     }
 
-    private static RdbElement[] ElementsOf(Item item)
+    private static void AddElements(Item item, RdbSink sink)
     {
-        if (!item.IsRun) return [new RdbElement(item.Value.ToArray())];
-        var elements = new RdbElement[item.Elements];
+        if (!item.IsRun)
+        {
+            sink.AddElement(item.Value);
+            return;
+        }
+
         var run = new ListRun(item.Value, skipped: 0, stackalloc byte[DecimalText.MaxBytes]);
-        for (int i = 0; i < elements.Length; i++) elements[i] = new RdbElement(run.Next().ToArray());
-        return elements;
+        while (run.HasNext) sink.AddElement(run.Next());
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text;
 using Gache.Commands.Scratch;
 using Gache.Store;
@@ -10,6 +11,9 @@ namespace Gache.Commands.Types.Sets;
 /// <summary>Intersections, unions and differences of sets.</summary>
 internal static class SetAlgebra
 {
+    /// <summary>A comparison gives up if more members than these share a checksum, because it would take quadratic time.</summary>
+    private const int MaxEqualChecksums = 16;
+
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
@@ -52,34 +56,51 @@ internal static class SetAlgebra
         void Run(CommandContext context, in RespArgs args)
         {
             if (Open(context, args, 2, args.Count - 2) is not { } sets) return;
-            Collection? own = OwnSource.Find(context.Keys, args[1], ValueKind.Set, sets);
+            OldTarget? old = OldTarget.Find(context.Keys, args[1], ValueKind.Set, sets);
+            Collection? own = old is { IsSource: true } ? old.Value.Items : null;
             bool onlyAdds = isUnion && sets.Sum(static set => set.Count) <= 2 * own?.Count; // then the target is not even read
             CopiedValues members = combine(context, onlyAdds ? Array.FindAll(sets, set => set != own) : sets);
-            CopiedValues? removed = own is null ? null : onlyAdds ? new(context.Stored) : FindFewRemovals(context, own, members);
+            Weighed[] added = SetItems.Sort(context.Stored, members);
+            bool isInPlace = old is { } present && (onlyAdds || TryKeepCommon(context, present, members, ref added));
 
-            if ((removed is null ? context.Keys.Create(args[1], ValueKind.Set, Expiry.Never) : own) is not { } target) return;
-            SetItems.AddAll(context.Stored, target, members);
-            for (int i = 0; i < removed?.Count && !context.Keys.IsRefused; i++) SetItems.Remove(target, removed[i]);
+            if ((isInPlace ? old?.Items : context.Keys.Create(args[1], ValueKind.Set, Expiry.Never)) is not { } target) return;
+            SetItems.AddAll(context.Stored, target, members, added);
             context.Reply.Number(target.Count);
-            if (removed is not null) OwnSource.Finish(context.Keys, args[1]);
+            if (isInPlace) OldTarget.Finish(context.Keys, args[1]);
             context.Keys.NotifyOfResult(KeyEvents.Sets, eventName, args[1]);
         }
     }
 
-    /// <summary>Returns the members of a set that a result lacks; null if the two differ too much for a change in place.</summary>
-    private static CopiedValues? FindFewRemovals(CommandContext context, Collection set, CopiedValues result)
+    /// <summary>Removes the members of a target that a result lacks. Returns false, and does nothing, if the two differ too much.</summary>
+    /// <param name="context">The running command.</param>
+    /// <param name="target">The target.</param>
+    /// <param name="result">The members of the result.</param>
+    /// <param name="order">Their <see cref="SetItems.Sort"/>. On success, only those are left that the target lacks.</param>
+    private static bool TryKeepCommon(CommandContext context, OldTarget target, CopiedValues result, ref Weighed[] order)
     {
-        if (!OwnSource.AreFew(Math.Abs(result.Count - set.Count), result.Count)) return null;
-        (DistinctValues kept, CopiedValues removed) = (new(context.Stored), new(context.Stored));
-        for (int i = 0; i < result.Count && !context.Keys.IsRefused; i++) kept.Add(result[i]);
-        foreach (Item item in set.Read())
+        long maxChanges = target.MaxChangesFor(order.Length);
+        if (maxChanges < 0) return false;
+        bool[] isStored = context.Stored.NewArray<bool>(result.Count);
+        var removed = new CopiedValues(context.Stored);
+        int next = 0;
+        foreach (Item item in target.Items.Read())
         {
+            uint checksum = BinaryPrimitives.ReadUInt32BigEndian(item.Key);
             ReadOnlySpan<byte> member = SetItems.MemberOf(item);
-            if (!kept.TryFind(member, out _)) removed.Add(member);
+            while (next < order.Length && order[next].Weight < checksum) next++;
+            int at = next;
+            for (; at < order.Length && order[at].Weight == checksum && !member.SequenceEqual(result[order[at].Index]); at++)
+                if (at - next == MaxEqualChecksums) return false;
+
+            if (at < order.Length && order[at].Weight == checksum) isStored[order[at].Index] = true;
+            else if (removed.Add(member) >= maxChanges) return false;
         }
 
-        long added = result.Count - (set.Count - removed.Count);
-        return OwnSource.AreFew(added + removed.Count, result.Count) ? removed : null;
+        long added = order.Length - (target.Items.Count - removed.Count);
+        if (context.Keys.IsRefused || added + removed.Count > maxChanges) return false;
+        for (int i = 0; i < removed.Count && !context.Keys.IsRefused; i++) SetItems.Remove(target.Items, removed[i]);
+        order = added == 0 ? [] : Array.FindAll(order, one => !isStored[one.Index]);
+        return true;
     }
 
     private static void CountCommon(CommandContext context, in RespArgs args)
@@ -123,6 +144,7 @@ internal static class SetAlgebra
     private static long FindCommon(Collection[] sets, long most, CopiedValues? members)
     {
         Array.Sort(sets, static (a, b) => a.Count.CompareTo(b.Count));
+        ExpectMembersOf(sets[0], sets.AsSpan(1));
         long count = 0;
         foreach (Item item in sets[0].Read())
         {
@@ -138,6 +160,7 @@ internal static class SetAlgebra
 
     private static CopiedValues Unite(CommandContext context, Collection[] sets)
     {
+        if (sets is [var first, var second]) return UniteTwo(context, first, second);
         var members = new DistinctValues(context.Stored);
         foreach (Collection set in sets)
             foreach (Item item in set.Read()) members.Add(SetItems.MemberOf(item));
@@ -145,23 +168,43 @@ internal static class SetAlgebra
         return members.Values;
     }
 
-    /// <summary>Reads the sets that are smaller than the first one, and searches in the others. Each costs the smaller size.</summary>
+    /// <summary>Needs no hash table, because one search tells whether a member is new.</summary>
+    private static CopiedValues UniteTwo(CommandContext context, Collection first, Collection second)
+    {
+        var members = new CopiedValues(context.Stored);
+        foreach (Item item in first.Read()) members.Add(SetItems.MemberOf(item));
+        ExpectMembersOf(second, [first]);
+        foreach (Item item in second.Read())
+            if (!SetItems.Contains(first, item)) members.Add(SetItems.MemberOf(item));
+
+        return members;
+    }
+
+    /// <summary>Reads the sets that are much smaller than the first one, and searches in the others. Each costs the smaller size.</summary>
     private static CopiedValues Subtract(CommandContext context, Collection[] sets)
     {
         Collection first = sets[0];
-        Collection[] larger = [.. sets.Skip(1).Where(set => set.Count >= first.Count)];
+        Collection[] larger = [.. sets.Skip(1).Where(set => 2 * set.Count >= first.Count)];
+        ExpectMembersOf(first, larger);
         var removed = new DistinctValues(context.Stored);
-        foreach (Collection set in sets.Where(set => set.Count < first.Count))
+        foreach (Collection set in sets.Where(set => 2 * set.Count < first.Count))
             foreach (Item item in set.Read()) removed.Add(SetItems.WrittenOf(item));
 
         var members = new CopiedValues(context.Stored);
         foreach (Item item in first.Read())
         {
-            bool isRemoved = removed.TryFind(SetItems.WrittenOf(item), out _);
+            bool isRemoved = removed.Values.Count > 0 && removed.TryFind(SetItems.WrittenOf(item), out _);
             for (int i = 0; i < larger.Length && !isRemoved; i++) isRemoved = SetItems.Contains(larger[i], item);
             if (!isRemoved) members.Add(SetItems.MemberOf(item));
         }
 
         return members;
+    }
+
+    /// <summary>Announces that the members of one set are searched in others. All large sets have the same order.</summary>
+    private static void ExpectMembersOf(Collection read, ReadOnlySpan<Collection> searched)
+    {
+        if (read.Compact is not null) return;
+        foreach (Collection set in searched) set.ExpectAscending(read.Count);
     }
 }

@@ -14,6 +14,7 @@ namespace Gache.Commands.Types.Sets;
 internal static class SetItems
 {
     /// <summary>Returns the member that an item stands for. Only a long one is copied.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<byte> MemberOf(Item item) =>
         item.IsCompact ? item.Key : ItemName.Join(item.Key[ItemName.ScatterBytes..], item.Value);
 
@@ -24,6 +25,7 @@ internal static class SetItems
         : set.TryGet(KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]), out _);
 
     /// <summary>Returns true if a set has the member that an item of another set stands for. It hashes no long member again.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool Contains(Collection set, Item item) => item.IsCompact ? Contains(set, item.Key)
         : set.Compact is null ? set.TryGet(item.Key, out _)
         : Contains(set, WrittenOf(item));
@@ -49,11 +51,14 @@ internal static class SetItems
         return true;
     }
 
-    /// <summary>Adds members in the order of their items, so that a large new set is filled leaf by leaf.</summary>
+    /// <summary>Returns members in the order of their items. Each weight is the checksum with which the key begins.</summary>
+    public static Weighed[] Sort(Keyspace keys, CopiedValues members) =>
+        MergeSort.Sort(keys, members.Count, i => Crc32C.Compute(members[i]));
+
+    /// <summary>Adds members in the order of <see cref="Sort"/>, so that a large new set is filled leaf by leaf.</summary>
     [SkipLocalsInit]
-    public static void AddAll(Keyspace keys, Collection set, CopiedValues members)
+    public static void AddAll(Keyspace keys, Collection set, CopiedValues members, Weighed[] order)
     {
-        Weighed[] order = MergeSort.Sort(keys, members.Count, i => Crc32C.Compute(members[i]));
         if (set.Exists || set.PreferCompact(members.Count) is not null)
         {
             for (int i = 0; i < order.Length && !keys.IsRefused; i++) Add(set, members[order[i].Index]);

@@ -43,7 +43,7 @@ internal sealed class SetType() : DataType(ValueKind.Set, "set")
 
     /// <inheritdoc/>
     internal override RdbValue Dump(CommandContext context, StoredKey found, Collection? items) =>
-        new(Kind, DumpedValue.Copy(items!, 0, items!.Items, static one => new RdbElement([.. SetItems.MemberOf(one)])));
+        new(Kind, DumpedValue.Pages(context.Keys, items!, items!.Items, static (one, sink) => sink.AddElement(SetItems.MemberOf(one))));
 
     /// <inheritdoc/>
     internal override bool TryRestore(CommandContext context, ReadOnlyMemory<byte> key, IEnumerable<RdbItem> items, out bool isCreated)
@@ -61,7 +61,7 @@ internal sealed class SetType() : DataType(ValueKind.Set, "set")
         // A compact set keeps the order of the payload.
         bool isCompact = set.PreferCompact(names.Count) is not null;
         for (int i = 0; isCompact && i < names.Count && !context.Keys.IsRefused; i++) SetItems.Add(set, names[i]);
-        if (!isCompact) SetItems.AddAll(context.Stored, set, names);
+        if (!isCompact) SetItems.AddAll(context.Stored, set, names, SetItems.Sort(context.Stored, names));
         return set.Count == names.Count;
     }
 }

@@ -125,6 +125,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
     private void Intersect(Visitor found)
     {
         Source[] bySize = BySize();
+        ExpectMembersOf(bySize[0], bySize.AsSpan(1));
         Visit(bySize[0], (name, score) =>
         {
             for (int i = 1; i < bySize.Length; i++)
@@ -140,6 +141,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
     private void Subtract(Visitor found)
     {
         Source[] others = [.. sources.Skip(1).Where(static source => source.Items.Exists)];
+        ExpectMembersOf(sources[0], others);
         Visit(sources[0], (name, score) =>
         {
             foreach (Source other in others)
@@ -149,9 +151,17 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
         });
     }
 
+    /// <summary>Announces that the members of one source are searched in others, in the order of <see cref="Visit"/>.</summary>
+    private static void ExpectMembersOf(Source visited, ReadOnlySpan<Source> searched)
+    {
+        if (visited.Items.Compact is not null) return;
+        foreach (Source source in searched) source.Items.ExpectAscending(visited.Items.Items);
+    }
+
     /// <summary>Returns the smallest source first. Redis adds scores in this order, and rounding depends on it.</summary>
     private Source[] BySize() => [.. sources.OrderBy(static source => source.Items.Count)];
 
+    /// <summary>Lists a large source in the order of its members' checksums, which all large sets and sorted sets share.</summary>
     private void Visit(Source source, Visitor visit)
     {
         if (source.Items.Kind == ValueKind.Set)
@@ -162,13 +172,16 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
                 if (!visit(SetItems.MemberOf(item), source.Weight)) return;
             }
         }
+        else if (source.Items.Compact is null)
+        {
+            var set = new SortedSetItems(keys, source.Items);
+            foreach (Item item in source.Items.Read(source.Items.RankOf(SortedSetItems.MemberPrefix), set.Count))
+                if (!visit(set.NameOf(item), OrZero(Weigh(SortedSetItems.ScoreIn(item.Value), source)))) return;
+        }
         else
         {
             foreach (ScoredMember member in new SortedSetItems(keys, source.Items).ReadStored())
-            {
-                keys.Spend(2L * member.Rest.Length);
                 if (!visit(member.Name, OrZero(Weigh(member.Score, source)))) return;
-            }
         }
     }
 

@@ -1,4 +1,3 @@
-using Gache.Commands.Scratch;
 using Gache.Store;
 using Gache.Store.Items;
 using static Gache.Commands.KeyAccess;
@@ -69,25 +68,25 @@ internal static class CombineCommands
             return;
         }
 
-        Collection? own = OwnSource.Find(context.Keys, args[1], ValueKind.SortedSet, sources.Select(static source => source.Items));
-        context.Reply.Number(Store(context, args[1], own, combination, operation));
+        OldTarget? old = OldTarget.Find(context.Keys, args[1], ValueKind.SortedSet, sources.Select(static source => source.Items));
+        context.Reply.Number(Store(context, args[1], old, combination, operation));
         ReadOnlySpan<byte> name =
             operation == Combining.Union ? "zunionstore"u8 : operation == Combining.Difference ? "zdiffstore"u8 : "zinterstore"u8;
         context.Keys.NotifyOfResult(KeyEvents.SortedSets, name, args[1]);
     }
 
-    /// <summary>Stores the result, in place if the key is its <paramref name="own"/> source. Returns the number of members.</summary>
+    /// <summary>Stores the result, in place if it is like the <paramref name="old"/> one. Returns the number of members.</summary>
     private static long Store(
-        CommandContext context, ReadOnlyMemory<byte> key, Collection? own, Combination combination, Combining operation)
+        CommandContext context, ReadOnlyMemory<byte> key, OldTarget? old, Combination combination, Combining operation)
     {
-        if (own is not null && operation == Combining.Union && combination.TryUniteInto(new(context.Keys, own)))
+        if (old is { IsSource: true } own && operation == Combining.Union && combination.TryUniteInto(new(context.Keys, own.Items)))
         {
-            OwnSource.Finish(context.Keys, key);
-            return own.Count;
+            OldTarget.Finish(context.Keys, key);
+            return own.Items.Count;
         }
 
         CombinedMembers members = combination.Compute(operation);
-        if (own is not null && TryChangeInPlace(context.Keys, new(context.Keys, own), members)) OwnSource.Finish(context.Keys, key);
+        if (old is { } present && TryChangeInPlace(context.Keys, present, members)) OldTarget.Finish(context.Keys, key);
         else if (SortedSetItems.TryCreate(context, key, members.Count, out SortedSetItems target))
         {
             var writer = new SortedSetWriter(context.Keys, target);
@@ -99,27 +98,11 @@ internal static class CombineCommands
     }
 
     /// <summary>Makes a set equal to a result. Returns false, and does nothing, if the two differ too much.</summary>
-    private static bool TryChangeInPlace(DatabaseKeys keys, SortedSetItems set, CombinedMembers result)
+    private static bool TryChangeInPlace(DatabaseKeys keys, OldTarget target, CombinedMembers result)
     {
-        if (!OwnSource.AreFew(Math.Abs(result.Count - set.Count), result.Count)) return false;
-        (DistinctValues ranks, CopiedValues removed) = (new(keys.Stored), new(keys.Stored));
-        for (int i = 0; i < result.Count && !keys.IsRefused; i++) ranks.Add(result.NameAt(i));
-        bool[] isStored = keys.Stored.NewArray<bool>(result.Count);
-        if (keys.IsRefused) return false;
-        foreach (ScoredMember member in set.ReadStored())
-        {
-            ReadOnlySpan<byte> name = member.Name;
-            if (ranks.TryFind(name, out int rank)) isStored[rank] = result.ScoreAt(rank) == member.Score;
-            else removed.Add(name);
-        }
-
-        if (!OwnSource.AreFew(isStored.AsSpan().Count(false) + removed.Count, result.Count)) return false;
-        Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
-        for (int i = 0; i < result.Count && !keys.IsRefused; i++)
-            if (!isStored[i]) set.Put(set.Find(result.NameAt(i), buffer), result.ScoreAt(i));
-
-        for (int i = 0; i < removed.Count && !keys.IsRefused; i++) set.Remove(removed[i]);
-        return true;
+        var changes = new SortedSetChanges(keys, target, result.Count);
+        for (int i = 0; i < result.Count && changes.AreFew; i++) changes.Compare(result.NameAt(i), result.ScoreAt(i));
+        return changes.TryApply();
     }
 
     /// <summary>Opens the keys that follow their number. If that or a type is wrong, writes the error and returns false.</summary>

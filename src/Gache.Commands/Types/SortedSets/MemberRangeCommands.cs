@@ -64,15 +64,16 @@ internal static class MemberRangeCommands
     {
         if (default(Query).Find(context, args, keyAt: 2) is not { } range) return;
         MemberRange middle = range.WithoutHashedEnds(out List<(byte[] Name, double Score)>? ends);
-        bool isTrim = ends is null && OwnSource.Find(context.Keys, args[1], ValueKind.SortedSet, [range.Set.Items]) is not null;
-        if (isTrim && OwnSource.AreFew(range.Set.Count - range.Count, range.Count))
+        OldTarget? old = ends is null ? OldTarget.Find(context.Keys, args[1], ValueKind.SortedSet, [range.Set.Items]) : null;
+        if (old is { IsSource: true } own && own.MaxChangesFor(range.Count) >= 0)
         {
             long end = range.First + range.Count;
             RangeRemoval.Remove(context, args[1], new MemberRange(range.Set, end, range.Set.Count - end));
             if (context.Keys.IsRefused || !SortedSetItems.TryOpen(context, args[1], out SortedSetItems rest)) return;
             RangeRemoval.Remove(context, args[1], new MemberRange(rest, 0, range.First));
-            OwnSource.Finish(context.Keys, args[1]);
+            OldTarget.Finish(context.Keys, args[1]);
         }
+        else if (old is { } present && TryChangeInPlace(context.Keys, present, range)) OldTarget.Finish(context.Keys, args[1]);
         else if (SortedSetItems.TryCreate(context, args[1], range.Count, out SortedSetItems target))
         {
             var writer = new SortedSetWriter(context.Keys, target);
@@ -83,6 +84,19 @@ internal static class MemberRangeCommands
 
         context.Keys.NotifyOfResult(KeyEvents.SortedSets, "zrangestore"u8, args[1]);
         context.Reply.Number(range.Count);
+    }
+
+    /// <summary>Makes a set equal to a range of another. Returns false, and does nothing, if the two differ too much.</summary>
+    private static bool TryChangeInPlace(DatabaseKeys keys, OldTarget target, MemberRange range)
+    {
+        var changes = new SortedSetChanges(keys, target, range.Count);
+        for (ScoredMembers members = range.Read(isBackwards: false); changes.AreFew && members.MoveNext();)
+        {
+            ScoredMember member = members.Current;
+            changes.Compare(member.Name, member.Score);
+        }
+
+        return changes.TryApply();
     }
 
     /// <summary>The options of ZRANGE. An older command begins with a kind, and its options cannot change kind or direction.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Gache.Store;
 using Gache.Store.Items;
 
@@ -63,6 +64,7 @@ internal ref struct ScoredMembers(ItemReader items, SortedSetItems? set)
     /// <summary>The present member.</summary>
     public ScoredMember Current
     {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         get
         {
             var stored = new ScoredMember(items.Current);

@@ -46,7 +46,7 @@ internal sealed class SortedSetType() : DataType(ValueKind.SortedSet, "zset")
     internal override RdbValue Dump(CommandContext context, StoredKey found, Collection? items)
     {
         var order = new HashedOrder(new SortedSetItems(context.Keys, items!));
-        return new(Kind, DumpedValue.Copy(items!, 0, items!.Count, item => MemberOf(new ScoredMember(item), order)));
+        return new(Kind, DumpedValue.Pages(context.Keys, items!, items!.Count, (item, sink) => AddMember(new(item), order, sink)));
     }
 
     /// <inheritdoc/>
@@ -70,8 +70,8 @@ internal sealed class SortedSetType() : DataType(ValueKind.SortedSet, "zset")
         return set.Count == scores.Count;
     }
 
-    private static RdbMember MemberOf(ScoredMember stored, HashedOrder order) =>
-        new((stored.IsHashed ? order.MemberAt(stored) : stored).Name.ToArray(), stored.Score);
+    private static void AddMember(ScoredMember stored, HashedOrder order, RdbSink sink) =>
+        sink.AddMember((stored.IsHashed ? order.MemberAt(stored) : stored).Name, stored.Score);
 
     private static bool TryStoreFewMembers(CommandContext context, ReadOnlyMemory<byte> key, List<RdbItem> members)
     {

@@ -1,0 +1,38 @@
+namespace Gache.Store.Blocks;
+
+/// <summary>Finds keys in one tree. A key shortly behind the last one costs a few steps. Any other costs a whole search.</summary>
+/// <remarks>It is invalid after any change of the forest.</remarks>
+internal sealed class AscendingSearch(BlockForest forest, int tree)
+{
+    private const int MaxSteps = 16;
+
+    private BlockCursor cursor;
+    private BlockRecord previous; // the record before that of the cursor
+    private bool isPlaced;
+    private bool hasPrevious;
+
+    /// <summary>Finds the record of a key.</summary>
+    public bool TryFind(ReadOnlySpan<byte> key, out BlockRecord record)
+    {
+        ulong beginning = BlockSearch.BeginningOf(key);
+        for (int steps = 0; isPlaced && steps < MaxSteps && !cursor.IsAtEnd; steps++)
+        {
+            BlockRecord next = record = cursor.Record;
+            int order = BlockSearch.Compare(next, key, beginning);
+            if (order > 0)
+            {
+                if (hasPrevious && BlockSearch.Compare(previous, key, beginning) < 0) return false;
+                break;
+            }
+
+            (previous, hasPrevious) = (next, true);
+            cursor.MoveNext();
+            if (order == 0) return true;
+        }
+
+        cursor.SeekFrom(forest, tree, key);
+        (isPlaced, hasPrevious) = (true, false);
+        record = cursor.IsAtEnd ? default : cursor.Record;
+        return !cursor.IsAtEnd && record.Key.SequenceEqual(key);
+    }
+}
