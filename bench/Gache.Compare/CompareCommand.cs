@@ -46,7 +46,8 @@ internal static class CompareCommand
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
                 + "with three nodes [set,get,get16,get1,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]; "
                 + "search [build,writes,broad,vectors]; backlog [sessions,large]; neighbours [neighbours,one,plain,slow,far,…]; "
-                + "web [disk,slowdisk,near]; leases [get,set,faults]; failover [kill,pause]; commands [keys,strings,hashes,…]",
+                + "web [disk,slowdisk,near]; leases [get,set,faults]; failover [kill,pause]; commands [keys,strings,hashes,…]; "
+                + "cpu [get,set,get16,set16,set16x3,…], and costly",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
         var profile = new Option<bool>("--profile") { Description = "starts the nodes of this build with --profile redis" };
@@ -80,6 +81,7 @@ internal static class CompareCommand
                 "builds" => new(name, what) { other, rounds, seconds },
                 "backlog" => new(name, what) { backlog, memory, rounds, works },
                 "neighbours" => new(name, what) { rounds, seconds, works, beside },
+                "cpu" => new(name, what) { rounds, seconds, works, beside },
                 "loans" => new(name, what) { rounds, seconds },
                 "applications" => new(name, what) { rounds, seconds, beside },
                 _ => new(name, what) { rounds, seconds, only, dry },
@@ -138,6 +140,8 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("disk", "Compares the written bytes and the restart with Valkey's.", 3, DiskMode.RunAsync, 30));
         compare.Subcommands.Add(Word("channels", "Measures mixed pipelines and channels.", 5, ChannelsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("commands", "Compares the CPU time of each data command with Valkey's.", 3, CommandsMode.RunAsync, 1));
+        compare.Subcommands.Add(Word(
+            "cpu", "Compares the CPU time for a request under load with Valkey's. Only prints.", 5, CpuMode.RunAsync, 2));
         compare.Subcommands.Add(Word(
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("memory", "Compares the memory for data of many shapes with Valkey's.", 1, MemoryMode.RunAsync, 60));

@@ -11,7 +11,7 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
     private const int ItemsOfPush = 1_000;
 
     // The tool takes a number of requests and no time. The rate of the last run gives that number.
-    private double perSecond = work.Options.Contains("-k") ? 500 : Math.Min(500 * work.Clients, 10_000) * work.Pipeline;
+    private double perSecond = work.IsSlow || work.Options.Contains("-k") ? 500 : Math.Min(500 * work.Clients, 10_000) * work.Pipeline;
     private string[] command = work.Command;
 
     /// <summary>A command that starts the tool, for example on another host; empty for none.</summary>

@@ -54,6 +54,9 @@ internal sealed record RedisWork(string Name, string Title, params string[] Comm
     /// <summary>The number of connections.</summary>
     public int Clients { get; init; } = LoadProgram.Clients;
 
+    /// <summary>True if a server may need milliseconds for one command. The first run then has few requests.</summary>
+    public bool IsSlow { get; init; }
+
     /// <summary>Further options of the tool.</summary>
     public string[] Options { get; init; } = [];
 
