@@ -127,7 +127,7 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMeta? whole = nu
     {
         using var reader = new RecordReader(segment, WindowBytes);
         long offset = SegmentHead.Size;
-        if (!TryReadStart(segment, reader, ref offset) && !TryBeginWithoutStart(segment)) return false;
+        if (!TryReadStart(segment, reader, ref offset) && !TryBeginWithoutStart(segment, reader)) return false;
         while (true)
         {
             while (reader.TryRead(offset, out ReadOnlySpan<byte> record))
@@ -144,25 +144,31 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMeta? whole = nu
     }
 
     // A segment's start only repeats the state that earlier segments led to. For the first segment, a whole snapshot says the same.
-    private bool TryBeginWithoutStart(Segment segment)
+    private bool TryBeginWithoutStart(Segment segment, RecordReader reader)
     {
         bool isFirst = log.Segments.Count == 0;
         if (isFirst && segment.Number > 1 && whole is null) return false;
-        if (!IsProven(segment, SegmentHead.Size + RecordFormat.BatchHeadSize, out _)) return false; // the start was torn, and nothing came after it
+        (long start, long unreadable) = (SegmentHead.Size + RecordFormat.BatchHeadSize, FirstUnreadable(reader));
+        bool isDamaged = IsProven(segment, start, out _) || (unreadable <= start && IsWholeWrite(segment, reader, unreadable));
+        if (!isDamaged) return false; // the start was torn, and nothing came after it
         if (isFirst) log.Tail.Begin(0, 0, default, null);
         if (isFirst && segment.Number > 1) replay.Skip(DamagedRecord.Lost.Records);
         segment.BytesBefore = isFirst ? 0 : log.Segments[^1].BytesBefore + log.End.Offset;
         return true;
     }
 
-    // If a later write proves that the unreadable record was synced, it may still be one that the log does not need.
+    // An unreadable record that is no torn write may still be one that the log does not need.
     private bool TryPassDamage(Segment segment, RecordReader reader, ref long offset)
     {
-        if (!IsProven(segment, offset, out long? nextHead) || DamagedRecord.Skip(segment, reader, offset, nextHead) is not { } next) return false;
+        if (!IsProven(segment, offset, out long? nextHead) && !IsWholeWrite(segment, reader, offset)) return false;
+        if (DamagedRecord.Skip(segment, reader, offset, nextHead) is not { } next) return false;
         replay.Skip(next.Lost);
         offset = next.Offset;
         return true;
     }
+
+    private bool IsWholeWrite(Segment segment, RecordReader reader, long offset) =>
+        log.Passed is not null && passed <= MaxPassed && !TornWrite.MayBeAt(segment, reader, offset);
 
     private bool IsProven(Segment segment, long offset, out long? nextHead)
     {
@@ -218,6 +224,22 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMeta? whole = nu
 
         if (proven > log.End) throw Damaged(proven);
         log.SyncedUpTo = proven;
+        if (log.Cut is null) return;
+        Segment last = log.Segments.Concat(log.Unused).First(segment => segment.File.Path == log.Cut.File);
+        using var reader = new RecordReader(last, WindowBytes);
+        long offset = log.Segments.Contains(last) ? log.End.Offset : FirstUnreadable(reader);
+        if (!TornWrite.MayBeAt(last, reader, offset))
+        {
+            throw new LogDamagedException(last.File.Path, offset,
+                "the record at this offset has a wrong checksum. It was written completely, so it may have been acknowledged");
+        }
+    }
+
+    private static long FirstUnreadable(RecordReader reader)
+    {
+        long offset = SegmentHead.Size;
+        while (reader.TryRead(offset, out ReadOnlySpan<byte> record)) offset += record.Length;
+        return offset;
     }
 
     private LogDamagedException Damaged(LogPosition proven)

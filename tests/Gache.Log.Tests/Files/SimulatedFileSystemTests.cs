@@ -32,13 +32,13 @@ public class SimulatedFileSystemTests
     }
 
     [Fact]
-    public void The_last_write_may_be_torn_at_any_byte()
+    public void The_last_write_may_be_torn_at_any_sector()
     {
         var lengths = new HashSet<int>();
         for (int seed = 0; seed < 400; seed++)
         {
             SimulatedFileSystem files = WithFile(seed, PageSize, out IFile file);
-            file.Write(100, Filled(50, 9));
+            file.Write(100, Filled(1_500, 9));
             files.Crash();
             byte[] after = Content(files);
             int kept = after.Count(b => b == 9);
@@ -46,7 +46,7 @@ public class SimulatedFileSystemTests
             lengths.Add(kept);
         }
 
-        Assert.True(lengths.Count > 40);
+        Assert.Equal([0, 412, 924, 1_436, 1_500], lengths.Order());
     }
 
     [Fact]

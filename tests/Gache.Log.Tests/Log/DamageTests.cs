@@ -42,6 +42,53 @@ public sealed class DamageTests
         Assert.True(passed > 20 && named > 200, $"{passed} passed, {named} named");
     }
 
+    /// <summary>No later batch head proves that it was synced. The second case has it at the beginning of a segment.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void P4_A_flipped_bit_in_the_last_batch_before_a_crash_does_no_harm_or_is_reported(bool beginsSegment)
+    {
+        int passed = 0, named = 0;
+        for (long bit = 0, bits = 1; bit < bits; bit += bit < 8 * 200 ? 1 : 13) // each bit of the heads, and some of the payload
+        {
+            TestLog test = TestLog.Opened();
+            (LogPosition begin, LogPosition end, ulong last) = (default, Append(test, 1), 1);
+            while (last == 1 || (beginsSegment && end.Segment == 1)) (begin, end) = (end, Append(test, ++last));
+            long from = beginsSegment ? SegmentHead.Size : begin.Offset;
+            bits = 8 * (end.Offset - from);
+            test.Files.Kill();
+            test.Files.Corrupt(TestLog.PathOf((int)end.Segment), from + (bit / 8), (byte)(1 << (int)(bit % 8)));
+            try
+            {
+                test.Open();
+                Assert.Equal(last, test.Recovered.LastIndex);
+                passed++;
+            }
+            catch (LogDamagedException)
+            {
+                named++;
+            }
+        }
+
+        Assert.True(passed >= 8 * RecordFormat.BatchHeadSize && named > 500, $"{passed} passed, {named} named");
+    }
+
+    [Fact]
+    public void A_flipped_bit_in_or_behind_the_closing_record_does_no_harm()
+    {
+        for (int at = 0; at < 3 * RecordFormat.BatchHeadSize; at++)
+        {
+            TestLog test = TestLog.Opened();
+            LogPosition end = Append(test, 1);
+            test.Log.CloseCleanly();
+            test.Files.Corrupt(TestLog.PathOf(1), end.Offset + at, 4);
+            test.Open();
+            test.WriteAndSync(entries: [TestLog.Entry(2)]);
+            test.Reopen();
+            Assert.Equal(2ul, test.Recovered.LastIndex);
+        }
+    }
+
     [Fact]
     public void Entries_that_an_intact_snapshot_contains_may_be_damaged()
     {
@@ -139,6 +186,14 @@ public sealed class DamageTests
         TestLog test = WithSpare();
         using (IFile file = test.Files.Open(TestLog.PathOf(2))) file.Write(0, new byte[64]);
         Assert.Throws<LogDamagedException>(() => test.Open());
+    }
+
+    private static LogPosition Append(TestLog test, ulong index)
+    {
+        LogBatch batch = test.Write(entries: [TestLog.Entry(index, bytes: 601)]);
+        LogPosition end = batch.End;
+        test.Log.Sync(batch);
+        return end;
     }
 
     // Returns a closed log that uses more than half of its only segment, so that the next one exists.

@@ -29,13 +29,13 @@ public class RecoveryTests
     {
         TestLog test = TestLog.Opened();
         test.WriteAndSync(entries: [TestLog.Entry(1)]);
-        LogBatch lost = test.Write(entries: [TestLog.Entry(2), TestLog.Entry(3), TestLog.Entry(4)]);
-        long third = lost.End.Offset - (2 * RecordFormat.EntrySize(20));
-        test.Files.Corrupt(TestLog.PathOf(1), third + 20, 0x40);
+        LogBatch lost = test.Write(entries: [TestLog.Entry(2), TestLog.Entry(3, bytes: 900), TestLog.Entry(4)]);
+        long third = lost.End.Offset - RecordFormat.EntrySize(900) - RecordFormat.EntrySize(20);
+        using (IFile file = test.Files.Open(TestLog.PathOf(1))) file.Write(512, new byte[512]);
         test.Reopen();
         Assert.Equal(2UL, test.Recovered.LastIndex);
         Assert.Equal(new CutTail(TestLog.PathOf(1), third, test.Recovered.Cut!.Bytes), test.Recovered.Cut);
-        Assert.InRange(test.Recovered.Cut.Bytes, RecordFormat.EntrySize(20) + 1, 2 * RecordFormat.EntrySize(20));
+        Assert.InRange(test.Recovered.Cut.Bytes, RecordFormat.EntrySize(900) + 1, lost.End.Offset - third);
 
         test.WriteAndSync(entries: [TestLog.Entry(3, term: 2)]);
         test.Reopen();
@@ -191,7 +191,9 @@ public class RecoveryTests
         test.Log.ReleaseBefore(1);
         test.Log.PrepareAhead();
         Assert.Contains($"{1:D20}.log", test.Files.List(TestLog.Folder));
-        test.Files.Corrupt(TestLog.PathOf(2), truncation.End.Offset - RecordFormat.EntrySize(20) - 8, 1); // the truncation is lost
+        using (IFile file = test.Files.Open(TestLog.PathOf(2))) // the truncation is lost
+            file.Write(truncation.End.Offset - RecordFormat.EntrySize(20) - RecordFormat.TruncationSize, new byte[512]);
+
         test.Reopen();
         Assert.Equal((1UL, last), (test.Recovered.FirstIndex, test.Recovered.LastIndex));
     }

@@ -37,7 +37,7 @@ internal static class Rot
         return $"byte {offset} of {path}";
     }
 
-    // The last batch cannot be distinguished from one that was never synced (P4), so it stays intact. So does the one before, in case
+    // A wrong byte can make the last batch look torn (P4), so it stays intact. So does the one before, in case
     // something else looks like a batch head. A segment without a batch has only its head.
     private static int ProvenEnd(ReadOnlySpan<byte> segment)
     {

@@ -5,6 +5,7 @@ namespace Gache.Simulation.Files;
 internal sealed class SimulatedContent(long sizeBytes)
 {
     public const int PageSize = 4096;
+    private const int SectorSize = 512;
 
     private readonly Dictionary<long, byte[]?> disk = [];
     private readonly Dictionary<long, CachedPage> cache = [];
@@ -87,13 +88,13 @@ internal sealed class SimulatedContent(long sizeBytes)
     }
 
     /// <summary>
-    /// Simulates a power failure. Each page that was not synced is kept or lost on its own. The last write may be torn at any byte.
+    /// Simulates a power failure. Each page that was not synced is kept or lost on its own. The last write may be torn at any sector.
     /// </summary>
     public void Crash(Random dice)
     {
         double kept = dice.Next(4) switch { 0 => 0, 1 => 1, _ => dice.NextDouble() };
         bool isTorn = dice.Next(2) == 0;
-        long tear = dice.NextInt64(lastWrite.From, lastWrite.To + 1);
+        long tear = dice.NextInt64(lastWrite.From, lastWrite.To + 1) / SectorSize * SectorSize;
         foreach ((long page, CachedPage cached) in cache.OrderBy(p => p.Key).ToArray())
         {
             if (!cached.IsDirty) continue;
