@@ -177,7 +177,7 @@ public sealed class CommandCall
     private bool HasWatchedChanged(Keyspace keys)
     {
         bool hasChanged = false;
-        foreach (WatchedKey one in watched) hasChanged |= keys.Find(one.Key).Version != one.Version;
+        foreach (WatchedKey one in watched) hasChanged |= keys.HasChanged(one.Key, one.Version);
         return hasChanged;
     }
 

@@ -131,6 +131,9 @@ public enum PlantedFault
     /// <summary>A leader runs a forwarded request in a later term than the one that the request names (breaks P11).</summary>
     RequestRunInLaterTerm,
 
+    /// <summary>A transaction misses that a watched key was created and deleted again.</summary>
+    RemovedKeyForgotten,
+
     /// <summary>
     /// A rehearsed change keeps the key's revision, so a transaction of the same rehearsal misses the change of a watched key.
     /// </summary>

@@ -256,6 +256,7 @@ public sealed partial class KeyValueStore
             case CommandKind.TakeOver when IsStream(command, now) && IsHandedState(command, now):
                 // The revisions of a key must also rise across a move.
                 Revision = Math.Max(Revision, command.Number);
+                table.Removed.MissUpTo(command.Number, command.Slot);
                 importing--;
                 if (command.MayBeTorn) RemoveTornCollections(command.Slot);
                 ownership[command.Slot] = new SlotState(SlotPhase.Owned, command.Epoch, default);
@@ -382,6 +383,7 @@ public sealed partial class KeyValueStore
     private void Recover(in RecoveryRaise raise)
     {
         Revision += raise.Revisions;
+        table.Removed.MissUpTo(Revision);
         for (int slot = 0; slot < Slot.Count; slot++)
         {
             if (!ownership.IsServed(slot)) continue;
@@ -406,7 +408,9 @@ public sealed partial class KeyValueStore
             taken++;
         }
 
-        if (taken > 0) Revision += command.Revisions;
+        if (taken == 0) return 0;
+        Revision += command.Revisions;
+        table.Removed.MissUpTo(Revision);
         return taken;
     }
 

@@ -308,6 +308,7 @@ public sealed partial class KeyValueStore : IDisposable
         SnapshotHead head = restore.Finish();
         AppliedIndex = head.AppliedIndex;
         Revision = head.Revision;
+        table.Removed.MissUpTo(Revision);
         FeatureLevel = head.FeatureLevel;
         RestoreSlots(head.Slots);
         RestoreSettings(head.Settings.Span);

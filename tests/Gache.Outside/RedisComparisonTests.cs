@@ -74,6 +74,23 @@ public sealed partial class RedisComparisonTests
         string Pick(params string[] from) => from[random.Next(from.Length)];
     }
 
+    [Fact]
+    public Task Watched_keys_that_come_and_go_abort_the_same_transactions_as_on_a_real_server()
+    {
+        var script = new Queue<string[]>();
+        return RedisComparison.RunAsync(seed: 3, random => NextUnderWatch(script, random), static (_, reply) => reply);
+    }
+
+    private static string[] NextUnderWatch(Queue<string[]> script, Random random)
+    {
+        if (script.TryDequeue(out string[]? next)) return next;
+        string[] changes = ["SET a 1", "SET b 1 NX", "DEL a", "DEL b c", "GETDEL a", "RPUSH c 1", "LPOP c", "RENAME a b", "GET a", "WATCH b"];
+        foreach (string line in (string[])[.. random.GetItems(changes, random.Next(5)), "MULTI", "INCR done", "EXEC"])
+            script.Enqueue(line.Split(' '));
+
+        return ["WATCH", $"{"abc"[random.Next(3)]}"];
+    }
+
     private static string[] NextOnDumps(Random random)
     {
         const string Set = "\u0002\u0001\u0006126043\u0006\u00007X9eAvbI";

@@ -97,6 +97,7 @@ public class PlantedFaultsTests
         WaitMissesEarlierPush => MixedWorld.Of(Features.Workers, seconds: 15) with { Faults = [], Plot = RedisPlot.Races },
         LeftWorkerTakesJob or DeadWorkerKeepsWakeup or SlowReaderNotAwaited =>
             MixedWorld.Of(Features.Workers) with { Faults = [], Plot = RedisPlot.Calm },
+        RemovedKeyForgotten => MixedWorld.Of(Features.Commands, seconds: 60) with { Faults = [] },
         (>= RehearsedBeforeApplied and <= RehearsedRevisionKept) or WriteOvertakesLocalRead => RedisSeedsTests.Options,
         ReadJoinsSentQuestion or OverdueKeyHidden =>
             MixedWorld.Of(Features.FollowerReads, seconds: 60) with { Workload = WorkloadOptions.ReadersAtAnyMember with { Clients = 24 } },

@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Effects;
 
 namespace Gache.Commands.Types;
@@ -29,7 +30,7 @@ public static class WatchCommand
         var versions = new ByteWriter();
         for (int i = 1; i < args.Count; i++)
         {
-            KeyVersion version = context.Keys.Find(args[i]).Version;
+            KeyVersion version = context.Stored.Watch(Databases.KeyOf(context.Keys.Database, args[i]));
             versions.WriteUInt64(version.Revision);
             versions.WriteUInt64(version.Due);
         }

@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Node.Commands;
 using Gache.Primitives;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 
 namespace Gache.Redis.Transactions;
@@ -39,14 +40,17 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
             + RedisErrors.ByMemory);
 
     /// <summary>Returns the keys of a command that were missing when the client began to watch them; null if there are none.</summary>
-    /// <remarks>A missing key has no revision. If a command finds it, and it is deleted again, only that command can tell.</remarks>
+    /// <remarks>
+    /// Only below <see cref="FeatureGates.WatchesMissingKeys"/>, where a missing key has no version. If a command finds it,
+    /// and it is deleted again, only that command can tell.
+    /// </remarks>
     public WatchedKey[]? MissingKeysOf(in Invocation command)
     {
         if (versions.Count == 0) return null;
         var missing = new HashSet<ReadOnlyMemory<byte>>(ByteKeys.Instance);
         KeyPositions keys = command.Row.Keys;
         foreach (int i in keys.In(command.Args))
-            if (versions.TryGetValue(command.KeyAt(i), out KeyVersion version) && version.Revision == 0) missing.Add(command.KeyAt(i));
+            if (versions.TryGetValue(command.KeyAt(i), out KeyVersion version) && version == default) missing.Add(command.KeyAt(i));
 
         return missing.Count == 0 ? null : [.. missing.Select(static key => new WatchedKey(key, default))];
     }
@@ -64,7 +68,7 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
         {
             byte[] key = watch.KeyAt(i).ToArray();
             if (versions.TryAdd(key, present[i - 1])) bytes += key.Length + BytesOfKey;
-            else if (versions[key] != present[i - 1]) Break();
+            else if (versions[key] != present[i - 1] && present[i - 1].MissingAt is null) Break();
         }
 
         return null;

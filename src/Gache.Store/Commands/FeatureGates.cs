@@ -34,6 +34,9 @@ public static class FeatureGates
     /// <summary>A transaction may flush. A peer without this lacks the command, and expects a flush to be alone in its entry.</summary>
     public const uint FlushInTransaction = 11;
 
+    /// <summary>The version of a missing key says since when it is missing. A peer without this would take it for changed.</summary>
+    public const uint WatchesMissingKeys = 11;
+
     /// <summary>A leader raises old data by itself. A peer without this may run a shard below the oldest level.</summary>
     public const uint RaisesOldData = 11;
 

@@ -1,6 +1,8 @@
 using System.Collections;
 using System.Runtime.CompilerServices;
+using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Commands;
 using Gache.Store.Items;
 using Gache.Store.Links;
 using Gache.Store.Migration;
@@ -171,6 +173,23 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override StoredKey Find(ReadOnlyMemory<byte> key) =>
         TryReach(key, out int slot) && TryFind(slot, key, out BlockRecord record) ? StateOf(slot, new(record, store.Ledger)) : default;
+
+    /// <inheritdoc/>
+    public override KeyVersion Watch(ReadOnlyMemory<byte> key) =>
+        Find(key) is { Exists: true } found ? found.Version
+        : store.FeatureLevel >= FeatureGates.WatchesMissingKeys ? KeyVersion.Missing(store.Revision)
+        : default;
+
+    /// <inheritdoc/>
+    public override bool HasChanged(ReadOnlyMemory<byte> key, KeyVersion version)
+    {
+        KeyVersion present = Find(key).Version;
+        if (version.MissingAt is not { } missingAt) return present != version;
+        if (present != default || Planted.Is(PlantedFault.RemovedKeyForgotten)) return present != default;
+        int slot = Slot.Of(key.Span);
+        return (store.Table.Blocks.TryFind(slot, key.Span, out BlockRecord hidden) && hidden.Revision > missingAt) // expired or flushed
+            || store.Table.Removed.MayHaveHad(slot, key.Span, above: missingAt);
+    }
 
     /// <inheritdoc/>
     public override bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead)

@@ -60,6 +60,12 @@ public abstract class Keyspace
     /// <param name="key">A stored key. Its bytes must not change before the request is answered; the same holds for all methods.</param>
     public abstract StoredKey Find(ReadOnlyMemory<byte> key);
 
+    /// <summary>Returns the version of a key for <see cref="HasChanged"/>. A rehearsal must not ask: its changes have none.</summary>
+    public abstract KeyVersion Watch(ReadOnlyMemory<byte> key);
+
+    /// <summary>Returns true if a key has changed since it had a version. A missing key has also changed if it came and went.</summary>
+    public abstract bool HasChanged(ReadOnlyMemory<byte> key, KeyVersion version);
+
     /// <summary>Finds only the value of a key. Commands on many keys would spend much of their time to copy the whole state.</summary>
     /// <param name="key">A stored key.</param>
     /// <param name="value">The <see cref="StoredKey.Value"/>.</param>
@@ -214,6 +220,12 @@ public readonly record struct KeyVersion(ulong Revision, ulong Due)
 {
     /// <summary>The revision of a change that is not applied yet. No key has it.</summary>
     public const ulong Pending = ulong.MaxValue;
+
+    /// <summary>A revision of the shard at which the key was missing; null if it existed, or if that revision is not known.</summary>
+    public ulong? MissingAt => Revision == 0 && Due != 0 ? Due - 1 : null;
+
+    /// <summary>Returns the version of a key that is missing at a revision of its shard.</summary>
+    internal static KeyVersion Missing(ulong revision) => new(0, revision + 1);
 
     /// <summary>Returns the version of a hash after fields have expired. Only their deletion takes a revision.</summary>
     /// <remarks>The factor is odd and large, so each number gives another version, far from the revisions that follow.</remarks>

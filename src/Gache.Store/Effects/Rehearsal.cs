@@ -272,6 +272,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         UndoTo(0, willBeApplied: true);
         (table.Capture, capture, table.Backups, backups) = (capture, null, backups, []);
         table.IsRehearsing = false;
+        table.Removed.EndRehearsal();
         Invariant.Holds(table.RehearsedChecksum == 0, "a rehearsal has not taken all of its changes back");
         byte[][] entries = needsEntry || effects.Length > 0 || parts.Count > 0 ? EncodeEntries() : [];
         effects.ClearAndTrim(KeptEffectsBytes);

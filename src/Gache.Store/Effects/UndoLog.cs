@@ -111,7 +111,7 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
             {
                 if (details.Large != 0) new LargeBytes(details.Large).Release(ledger);
             }
-            else if (!old.Existed) table.Remove(old.Tree, key, mayReturn: willBeApplied);
+            else if (!old.Existed) table.Remove(old.Tree, key, mayReturn: willBeApplied, isUndo: true);
             else if (details.Large == 0) table.Set(old.Tree, key, details.Revision, value, details.Due, details.IsHead);
             else table.Set(old.Tree, key, details.Revision, new LargeBytes(details.Large), details.Due, details.IsHead);
         }

@@ -4,6 +4,7 @@ using System.Runtime.Intrinsics.X86;
 using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
+using Gache.Store.Changes;
 using Gache.Store.Effects;
 using Gache.Store.Flushes;
 using Gache.Store.Idempotency;
@@ -70,6 +71,9 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
 
     /// <summary>The keys that a flush has hidden.</summary>
     public FlushedKeys Flushed { get; } = new();
+
+    /// <summary>The keys that were removed lately.</summary>
+    public RemovedKeys Removed { get; } = new();
 
     /// <summary>The memory of each application.</summary>
     public ApplicationBytes Applications { get; } = new();
@@ -319,13 +323,15 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     /// <param name="slot">Its tree.</param>
     /// <param name="key">The key.</param>
     /// <param name="mayReturn">See <see cref="BlockForest.Remove"/>.</param>
+    /// <param name="isUndo">True if a rehearsal takes the key's creation back. It has then never existed.</param>
     /// <returns>True if the key existed.</returns>
     [SkipLocalsInit]
-    public bool Remove(int slot, ReadOnlySpan<byte> key, bool mayReturn = false)
+    public bool Remove(int slot, ReadOnlySpan<byte> key, bool mayReturn = false, bool isUndo = false)
     {
         Unsafe.SkipInit(out BlockPath path);
         Blocks.Seek(slot, key, ref path);
         if (!path.IsFound) return false;
+        if (!isUndo && Trees.IsOfKeys(slot)) Removed.Note(key, path.Record.Revision);
         Remove(ref path, mayReturn);
         return true;
     }
@@ -387,6 +393,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         Array.Clear(slotBytes);
         Reserved.Clear();
         Flushed.Clear();
+        Removed.Clear();
         Applications.Clear();
         Checksum = 0;
         (KeyCount, ItemCount) = (0, 0);

@@ -108,6 +108,29 @@ public sealed class TransactionTests
         Assert.Equal("nil", (await client.AskLinesAsync("MULTI", "SET b 1", "EXEC"))[^1]);
     }
 
+    [Theory]
+    [InlineData("SET a 1", "DEL a")]
+    [InlineData("RPUSH a 1", "LPOP a")]
+    [InlineData("SET a 1", "RENAME a b{a}")]
+    [InlineData("SET a 1", "PEXPIREAT a 1")]
+    [InlineData("HSET a f 1", "FLUSHALL")]
+    public async Task A_transaction_does_nothing_if_a_watched_missing_key_came_and_went(string creates, string removes)
+    {
+        foreach (Way way in Ways.Where(one => one != Way.TwoShards || removes != "FLUSHALL")) // it would empty only the node's own shard
+        {
+            await using RedisNode node = await RedisNode.StartRealAsync(way);
+            using RespClient client = await node.ConnectAsync(), other = await node.ConnectAsync();
+            Assert.Equal("OK", await client.AskLineAsync("WATCH a"));
+            await other.AskLineAsync(creates);
+            await other.AskLineAsync(removes);
+            Assert.Equal(["OK", "QUEUED", "nil", "nil"], await client.AskLinesAsync("MULTI", "SET a mine", "EXEC", "GET a"));
+
+            Assert.Equal("OK", await client.AskLineAsync("WATCH a"));
+            await other.AskLinesAsync("SET c{a} 1", "DEL c{a} a");
+            Assert.Equal(["OK", "OK", "QUEUED", "[OK]"], await client.AskLinesAsync("WATCH a", "MULTI", "SET a mine", "EXEC"));
+        }
+    }
+
     /// <summary>A key that is missing has no revision. It may have been there meanwhile, and the client may have acted on it.</summary>
     [Theory]
     [InlineData("GET a", "\"1\"")]

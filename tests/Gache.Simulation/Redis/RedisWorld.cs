@@ -77,7 +77,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         modelled = new ModelledKeys(this, random.Fork());
         workloads.AddRange(
             modelled, modelled, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()),
-            new ExpiringKeys(this, random.Fork(), losses), new Flushes(this));
+            new ExpiringKeys(this, random.Fork(), losses), new Flushes(this), new Claims(this, random.Fork()));
     }
 
     /// <summary>True in the plot <see cref="RedisPlot.Races"/>.</summary>
