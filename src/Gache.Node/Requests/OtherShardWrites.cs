@@ -80,20 +80,31 @@ internal sealed class OtherShardWrites
             ulong? lastIndex = closing is { IsCompleted: true } ? await closing.ConfigureAwait(false) : null;
             if (lastIndex is null && closing is not { IsCompleted: false }) closing = router.Closer?.TryCloseAsync(peer, ticket);
             var request = new ForeignRequest(id, term, index, (ushort)parts, lastIndex ?? 0);
-            Task<(Receipt?, bool)> finding = AskMembersAsync(owner, EncodeQuestion(owner, request));
+            Task<(Receipt?, bool)> finding = AskMembersAsync(owner, EncodeQuestion(owner, request), TimeLeft());
             if (lastIndex is null && closing is not null)
             {
-                await Task.WhenAny(finding, closing).ConfigureAwait(false);
+                if (!await EndsBeforeGoneAsync(Task.WhenAny(finding, closing)).ConfigureAwait(false)) return default;
                 if (!finding.IsCompleted && await closing.ConfigureAwait(false) > 0) return await TryAsync(_).ConfigureAwait(false);
             }
 
+            if (!await EndsBeforeGoneAsync(finding).ConfigureAwait(false)) return default;
             (Receipt? told, bool isHeard) = await finding.ConfigureAwait(false);
-            TimeSpan elapsed = router.Time.GetElapsedTime(began);
-            if (isHeard) heardAfter = elapsed;
-            bool hasTime = elapsed < lostAfter + time.LeftAfter(lostAfter) && elapsed < heardAfter + router.CallTimeout;
-            return new(told ?? default, WantsRetry: told is null && hasTime, MadeProgress: true);
+            if (isHeard) heardAfter = router.Time.GetElapsedTime(began);
+            return new(told ?? default, WantsRetry: told is null && TimeLeft() > TimeSpan.Zero, MadeProgress: true);
+        }
+
+        TimeSpan TimeLeft() =>
+            Shorter(lostAfter + time.LeftAfter(lostAfter), heardAfter + router.CallTimeout) - router.Time.GetElapsedTime(began);
+
+        // The other commands of a pipeline need their replies before the client's deadline.
+        async Task<bool> EndsBeforeGoneAsync(Task task)
+        {
+            await task.WaitAsync(gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return task.IsCompleted;
         }
     }
+
+    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     private static ReadOnlyMemory<byte> EncodePosition(ReplicaStatus? status)
     {
@@ -180,15 +191,18 @@ internal sealed class OtherShardWrites
     /// The failure that lost the answer may have hit all connections to the shard, also those of gossip. New ones may work at once.
     /// So a member that does not reply, or a shard that seems dead, is no final answer.
     /// </remarks>
-    private async Task<(Receipt? Outcome, bool IsHeard)> AskMembersAsync(ShardId owner, ReadOnlyMemory<byte> question)
+    private async Task<(Receipt? Outcome, bool IsHeard)> AskMembersAsync(ShardId owner, ReadOnlyMemory<byte> question, TimeSpan left)
     {
         List<NodeView> members = [.. router.Cluster!.View.Nodes.Where(node => node.Record.Shard == owner)];
-        if (members.Exists(static node => node.IsAlive)) members.RemoveAll(static node => !node.IsAlive);
+        TimeSpan timeout = MemberWait + AllNodes.Timeout;
+        if (left <= TimeSpan.Zero || members.Exists(static node => node.IsAlive)) members.RemoveAll(static node => !node.IsAlive);
+        else timeout = Shorter(timeout, left);
+
         List<Task<NodeReply>> asking =
         [
             .. members.Select(node => nodes.AskAsync(
                 new ClusterPeer(node.Record.Node, node.Record.ApiAddress, node.Record.ClusterAddress),
-                NodeQuestion.FindReceipt, question, MemberWait + AllNodes.Timeout)),
+                NodeQuestion.FindReceipt, question, timeout)),
         ];
         (bool mayTell, bool isHeard) = (false, false);
         while (asking.Count > 0)

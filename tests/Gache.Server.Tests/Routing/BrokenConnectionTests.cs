@@ -15,6 +15,7 @@ public sealed class BrokenConnectionTests : ICalls
 
     private readonly TwoNodes nodes = new();
     private int brokenConnections;
+    private CancellationTokenSource? endsAtQuestion; // that question gets no reply
 
     [Theory]
     [InlineData(false)]
@@ -32,6 +33,13 @@ public sealed class BrokenConnectionTests : ICalls
         Assert.Equal(ReceiptKind.Unknown, await WriteAsync(seemsDead: true, callTimeout: TimeSpan.FromMilliseconds(100)));
     }
 
+    [Fact]
+    public async Task A_question_without_a_reply_does_not_outlast_the_deadline_of_its_client()
+    {
+        using CancellationTokenSource deadline = endsAtQuestion = new();
+        Assert.Equal(ReceiptKind.Unknown, await WriteAsync(seemsDead: true, callTimeout: TimeSpan.FromMinutes(1)));
+    }
+
     void ICalls.Call(
         string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
     {
@@ -46,7 +54,8 @@ public sealed class BrokenConnectionTests : ICalls
         }
         else reply.WriteByte((byte)ReceiptKind.Executed);
 
-        done(asksPosition || --brokenConnections < 0
+        if (!asksPosition && endsAtQuestion is not null) endsAtQuestion.Cancel();
+        else done(asksPosition || --brokenConnections < 0
             ? new CallResult(CallOutcome.Answered, reply.WrittenMemory, "")
             : new CallResult(CallOutcome.Unknown, default, "the connection was reset"));
     }
@@ -62,7 +71,7 @@ public sealed class BrokenConnectionTests : ICalls
         var writes = new OtherShardWrites(router, new AllNodes(router, "router:8001"), static () => null);
         (_, Receipt receipt) = await writes.WriteAsync(
             leader, static (_, _) => Task.FromResult<ShardResult[]>([ShardResult.Unknown("the connection was reset")]),
-            new WriteTime(CallLimits.MaxTimeout), parts: 1, TestContext.Current.CancellationToken);
+            new WriteTime(CallLimits.MaxTimeout), parts: 1, endsAtQuestion?.Token ?? TestContext.Current.CancellationToken);
         return receipt.Kind;
     }
 }
