@@ -25,7 +25,8 @@ public sealed class RoundTripTests
         Assert.Equal("", result.Detail);
         Assert.True(result.Body.Span.SequenceEqual(body));
         (Caller caller, CallKind arrivedKind, byte[] arrived) = Assert.Single(port.Arrived);
-        Assert.Equal(new Caller(Calling.Me.Node, Calling.Me.Cluster, Calling.Me.ProcessNonce), caller with { Host = null, Expected = default });
+        var expected = new Caller(Calling.Me.Node, Calling.Me.Cluster, Calling.Me.ProcessNonce) { KnowsLeaderOnly = true };
+        Assert.Equal(expected, caller with { Host = null, Expected = default });
         Assert.Equal(kind, arrivedKind);
         Assert.True(arrived.AsSpan().SequenceEqual(body));
         Assert.Equal(1, client.Counters.Answered(kind));
