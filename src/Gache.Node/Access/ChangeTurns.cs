@@ -1,5 +1,4 @@
 using Gache.Cluster.Slots;
-using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Store.Commands;

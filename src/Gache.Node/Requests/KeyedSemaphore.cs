@@ -1,6 +1,4 @@
-using Gache.Node.Requests;
-
-namespace Gache.Node.Commands;
+namespace Gache.Node.Requests;
 
 /// <summary>Limits the tries that are under way for each key. Others wait in their order. Any thread may use it.</summary>
 /// <remarks>A connection has at most one place in a queue, which bounds the queues (P10).</remarks>
