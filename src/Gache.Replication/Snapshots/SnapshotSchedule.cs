@@ -24,6 +24,7 @@ internal sealed class SnapshotSchedule
     private const long WorthwhileLogBytes = 8 << 20;
     private const int DerivedBytesPerLogByte = 8;
 
+    private readonly ulong lastIndexAtStart;
     private readonly StepState state;
     private readonly SnapshotTaker taker;
     private readonly KeptFiles files;
@@ -54,6 +55,7 @@ internal sealed class SnapshotSchedule
     {
         (this.state, this.taker, this.files, this.space, this.comparison) = (state, taker, files, space, comparison);
         (core, log, store, options) = (state.Core, state.Log, state.Store, state.Options);
+        lastIndexAtStart = core.LastIndex;
         kept = new KeptEntries(options.KeptSampleEvery);
         shrinkage = new Shrinkage(state);
         old = new OldFiles(state, snapshots);
@@ -112,7 +114,7 @@ internal sealed class SnapshotSchedule
         bool makesRoom = space.IsOwnLow && (log.BytesSinceSnapshot > WorthwhileLogBytes || space.ExpectedSnapshotBytes < taker.LastSizeBytes / 8 * 7);
         makesRoom |= space.IsOwnBacklogDiskShort && HasMuchDeadData;
         makesRoom |= shrinkage.WantsSnapshot(store.DataBytes);
-        isDue = MayTry && (IsWanted || makesRoom || BytesToReplay > AfterBytes());
+        isDue = MayTry && (IsWanted || makesRoom || (BytesToReplay > AfterBytes() && !IsReplaying));
         if (isNeededNow)
         {
             isDue = true;
@@ -194,6 +196,9 @@ internal sealed class SnapshotSchedule
     /// <summary>True if the newest snapshot and the log after it are far larger than the next snapshot will be.</summary>
     private bool HasMuchDeadData =>
         taker.LastSizeBytes + log.BytesSinceSnapshot > (space.ExpectedSnapshotBytes / 8 * 9) + (options.SnapshotAfterBytes / LengthParts);
+
+    /// <summary>True while a start applies the log that it has found. A snapshot would keep the old form of each replayed record.</summary>
+    private bool IsReplaying => state.AppliedIndex < Math.Min(lastIndexAtStart, core.LastIndex);
 
     private long StateBytes => store.Bytes + store.Cold.ListedBytes;
 

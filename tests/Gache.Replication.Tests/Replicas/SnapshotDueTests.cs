@@ -47,6 +47,24 @@ public sealed class SnapshotDueTests
     }
 
     [Fact]
+    public void A_start_takes_its_snapshot_only_after_it_has_replayed_its_log()
+    {
+        using Room room = Room.With(1, TakesNone);
+        Seat leader = room.Leader;
+        for (int n = 0; n < 300; n++) room.Write($"k{n % 4}", ValueBytes);
+        (ulong before, ulong last) = (leader.Core.SnapshotIndex, leader.Core.LastIndex);
+        leader.Kill();
+        leader.Options = Sizes;
+        leader.Start();
+        leader.HoldsLog = true; // it cannot commit, so it finds the long log before it applies any of it
+        room.Tick(30);
+        leader.HoldsLog = false;
+
+        room.Until("it takes a snapshot", () => leader.Core.SnapshotIndex > before);
+        Assert.InRange(leader.Core.SnapshotIndex, last, ulong.MaxValue);
+    }
+
+    [Fact]
     public void A_snapshot_waits_for_a_longer_log_only_while_the_disk_has_ample_space()
     {
         const int Keys = 400;
