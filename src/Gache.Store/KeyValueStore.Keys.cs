@@ -13,9 +13,8 @@ public sealed partial class KeyValueStore
     /// <summary>Returns true if a string with these bytes is stored as a <see cref="StringRecord"/>.</summary>
     internal bool NeedsStringRecord(ReadOnlySpan<byte> value) => PackedValue.HasMagic(value) && FeatureLevel >= DataLevels.OpaqueStrings;
 
-    private ApplyResult ApplyToKey(in CommandView view)
+    private ApplyResult ApplyToKey(int slot, in CommandView view)
     {
-        int slot = Slot.Of(view.Key);
         if (!ownership.IsServed(slot)) return new ApplyResult(ApplyStatus.NotServed, Revision, false);
         if (HasHiddenKeys) ExpireIfOver(slot, view.Key);
         ApplyResult answer = view.Kind == CommandKind.SetDocument ? SetDocument(slot, view.Key, view.Value)

@@ -165,6 +165,7 @@ public sealed partial class KeyValueStore : IDisposable
         if (view.Kind is CommandKind.Effects or CommandKind.EffectsPart) return ApplyEffects(command);
         if (view.Kind == CommandKind.Settings) return ApplySettings(view); // no key expires between an upgrade and its notifications
         if (view.Kind == CommandKind.Links) return ApplyLinks(command); // it changes no key, so a rehearsal can follow it
+        if (view.Kind == CommandKind.JoinedWrites) return ApplyJoined(JoinedWrites.Of(command));
         DeleteWhatIsOver(view.Kind == CommandKind.Time ? DeletedByATime : DeletedBesideACommand);
 
         if (view.Kind.IsOfSlots()) return ApplySlots(view, out int taken) ? new ApplyResult(ApplyStatus.Done, Revision, false, taken) : new ApplyResult(ApplyStatus.Outdated, Revision, false);
@@ -176,7 +177,7 @@ public sealed partial class KeyValueStore : IDisposable
             CommandKind.Bundle => ApplyBundle(view),
             CommandKind.Txn => ApplyTxn(view),
             CommandKind.DeleteRange => ApplyDeleteRange(view),
-            _ => ApplyToKey(view),
+            _ => ApplyToKey(Slot.Of(view.Key), view),
         };
     }
 

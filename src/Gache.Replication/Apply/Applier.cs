@@ -83,6 +83,9 @@ internal sealed class Applier(
                     if (longEntry is null) next.Add(entry);
                     if (entry.Kind == EntryKind.Command && (CommandKind)entry.Payload.Span[0] == CommandKind.Txn) break; // it may pack
                     if (store.HasFlushedKeys) break; // it may delete a slice of them
+                    if (entry.Kind != EntryKind.Command || JoinedWrites.Of(entry.Payload.Span).Count is not (> 0 and int joined)) continue;
+                    left -= joined;
+                    break; // it may have enough answers
                 }
 
                 if (next.Entries.Length > 1) store.Expect(next.Keys, areWritten: true);

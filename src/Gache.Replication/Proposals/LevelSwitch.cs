@@ -46,10 +46,10 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
         if (state.IsTermApplied && Proposed < FeatureLevels.Oldest && core.TakesProposals) Propose(FeatureLevels.Oldest);
     }
 
-    /// <summary>Notes a command that is proposed next.</summary>
+    /// <summary>Notes a command that was just proposed.</summary>
     public void Note(ReadOnlySpan<byte> command)
     {
-        if ((CommandKind)command[0] == CommandKind.Leave) lastLeave = (core.LastIndex + 1, core.Term);
+        if ((CommandKind)command[0] == CommandKind.Leave) lastLeave = (core.LastIndex, core.Term);
     }
 
     /// <summary>Raises the level to the latest one, because an operator wants it. Called at the leader.</summary>

@@ -16,8 +16,7 @@ internal sealed class PendingProposals
         if (operation.IsKeyed) Keyed++;
     }
 
-    /// <summary>Takes the write that was proposed at an index, when that index is applied. Returns null if no client waits for this entry. No earlier
-    /// write can be left.</summary>
+    /// <summary>Takes the next write of an entry that is applied, or returns null. No earlier write can be left.</summary>
     public WriteOperation? Take(ulong index)
     {
         if (!waiting.TryPeek(out WriteOperation? first) || first.Index != index) return null;

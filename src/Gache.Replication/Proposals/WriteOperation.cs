@@ -30,6 +30,9 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
     /// <summary>The term in which the command was proposed.</summary>
     public ulong Term { get; set; }
 
+    /// <summary>The place of the proposed command among the <see cref="JoinedWrites"/> of its entry; null if it is alone.</summary>
+    public int? Place { get; set; }
+
     /// <summary>Binds a forwarded command to a term, and names it in the log.</summary>
     public TermTicket Ticket { get; set; }
 

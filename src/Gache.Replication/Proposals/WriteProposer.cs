@@ -19,6 +19,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     private readonly KeyValueStore store = state.Store;
     private readonly ReplicaOptions options = state.Options;
     private readonly PlainCost costs = new(state.Store);
+    private readonly WriteJoiner joiner = new(state, writes.Proposed);
     private readonly Queue<WriteOperation> inherited = new(); // proposed while this node led; in order of term and index
 
     /// <summary>True if writes of an earlier leadership wait for their outcome.</summary>
@@ -69,15 +70,14 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
 
             Invariant.Holds(write.Index == 0, $"the bytes of entry {write.Index} would be proposed once more, and change where they stand");
             if (write.Ticket.Id != default) write.AddTag();
-            Command.StampTime(write.Command, time);
-            write.Index = core.Propose(write.Command);
-            write.Term = core.Term;
+            joiner.Add(write, time);
+            levels.Note(write.Command);
             bytes += write.QueuedBytes;
-            writes.Proposed.Add(write);
             count++;
             indexedBytes += growth;
         }
 
+        joiner.End(time);
         space.Indexes.Proposed(indexedBytes);
         space.Indexes.IsPlainWriteHeld = writes.HeldCount > 0;
         foreach (WriteOperation later in inDoubt ?? []) writes.Add(later);
@@ -98,11 +98,11 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         pacer.Taken(writes.Count, count);
     }
 
-    /// <summary>Answers the write whose entry was applied, if a client waits for it here.</summary>
+    /// <summary>Answers the writes whose entry was applied, if clients wait for them here.</summary>
     public void Applied(in Entry entry, ApplyResult result)
     {
         if (inherited.Count > 0) DecideInherited(entry, result);
-        if (writes.Proposed.Take(entry.Index) is { } write) Answer(write, entry, result);
+        while (writes.Proposed.Take(entry.Index) is { } write) Answer(write, entry, result);
     }
 
     private void DecideInherited(in Entry entry, ApplyResult result)
@@ -127,7 +127,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
 
         // "Not applied" needs proof (P11): a committed entry of another term stands there, or apply itself refused the command.
         if (write.Term != entry.Term) write.Refuse(Refusals.Superseded(entry));
-        else write.Answer(result);
+        else write.Answer(write.Place is { } place ? store.ResultOfJoined(place) : result);
         if (result.Body is not null && TxnCommand.SpansSlots(entry.Payload.Span)) state.Counters.CommandsAcrossSlots++;
         if (write.Waiting is { } request) waits.Decided(request);
         if (waits.Count > 0 && write.IsKeyed && write.Term == entry.Term && store.Remembers(write.Command)) waits.LetRepeatsIn(write);
@@ -190,7 +190,6 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         if (admission is CommandEnd.NoBacklogMemory or CommandEnd.NoIndexSpace && !space.IsFull) return Refusal.OfLimit(admission);
         if (admission != CommandEnd.Done) return space.DescribeShortage() ?? Refusal.OfLimit(admission);
         if (write.IsKeyed && !space.AdmitsAnswer(write.Command, writes.Proposed.Keyed)) return Refusals.IdempotencyFull;
-        levels.Note(write.Command);
         return null;
     }
 }

@@ -124,6 +124,7 @@ public static class Command
         }
 
         if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Links or CommandKind.Bundle or CommandKind.Calendar
+            || kind == CommandKind.JoinedWrites
             || kind is CommandKind.Level or CommandKind.Effects or CommandKind.EffectsPart or CommandKind.Settings or CommandKind.Downtime)
         {
             view = new CommandView(kind, time, default, command[HeadBytes..]);
@@ -211,13 +212,15 @@ public static class Command
     }
 
     /// <summary>Returns the part of a command that holds its key. The result is empty if the command is not on one key or if the bytes are not a command.</summary>
-    public static ReadOnlyMemory<byte> KeyOf(ReadOnlyMemory<byte> command)
+    public static ReadOnlyMemory<byte> KeyOf(ReadOnlyMemory<byte> command) => command[PlaceOfKey(command.Span)];
+
+    /// <summary>Returns the range of <see cref="KeyOf"/>.</summary>
+    internal static Range PlaceOfKey(ReadOnlySpan<byte> command)
     {
-        ReadOnlySpan<byte> bytes = command.Span;
-        if (bytes.Length < KeyOffset || !((CommandKind)bytes[0]).IsOfKey()) return default;
-        int offset = FormatOf(bytes) == FormatWithOptions ? KeyOffsetWithOptions : KeyOffset;
-        int length = BinaryPrimitives.ReadUInt16LittleEndian(bytes[HeadBytes..]);
-        return length <= bytes.Length - offset ? command.Slice(offset, length) : default;
+        if (command.Length < KeyOffset || !((CommandKind)command[0]).IsOfKey()) return default;
+        int offset = FormatOf(command) == FormatWithOptions ? KeyOffsetWithOptions : KeyOffset;
+        int length = BinaryPrimitives.ReadUInt16LittleEndian(command[HeadBytes..]);
+        return length <= command.Length - offset ? offset..(offset + length) : default;
     }
 
     /// <summary>

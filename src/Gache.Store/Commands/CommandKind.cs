@@ -94,6 +94,9 @@ public enum CommandKind : byte
 
     /// <summary>States for how long the store time has stood still (see <see cref="Store.Time.ShardDowntime"/>).</summary>
     Downtime = 30,
+
+    /// <summary>Has several small commands on one key each (see <see cref="Commands.JoinedWrites"/>).</summary>
+    JoinedWrites = 31,
 }
 
 /// <summary>Groups of command kinds.</summary>
@@ -104,7 +107,7 @@ internal static class CommandKinds
 
     /// <summary>Returns true if a command of this kind can have no options. An addition needs them for the number to add, and a touch for the time to live.</summary>
     public static bool IsPlain(this CommandKind kind) =>
-        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.Downtime);
+        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.JoinedWrites);
 
     /// <summary>Returns true if the command changes one key. Only such a command can have options.</summary>
     public static bool IsOfKey(this CommandKind kind) =>

@@ -37,6 +37,9 @@ public static class FeatureGates
     /// <summary>The version of a missing key says since when it is missing. A peer without this would take it for changed.</summary>
     public const uint WatchesMissingKeys = 11;
 
+    /// <summary>Small plain writes share an entry of the log.</summary>
+    public const uint JoinedWrites = 11;
+
     /// <summary>A leader raises old data by itself. A peer without this may run a shard below the oldest level.</summary>
     public const uint RaisesOldData = 11;
 

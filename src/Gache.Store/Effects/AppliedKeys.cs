@@ -364,7 +364,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         store.TryFind(slot, key.Span, out record);
 
     /// <summary>Notes that the present command uses these slots. Refuses it if their state may not be known yet.</summary>
-    private protected virtual void Reach(int firstSlot, int lastSlot) => Unapplied?.Reach(firstSlot, lastSlot);
+    /// <param name="firstSlot">The first slot.</param>
+    /// <param name="lastSlot">The last slot.</param>
+    /// <param name="key">The only key that it uses there; empty if it may use any.</param>
+    private protected virtual void Reach(int firstSlot, int lastSlot, ReadOnlySpan<byte> key = default) =>
+        Unapplied?.Reach(firstSlot, lastSlot);
 
     /// <summary>Checks that the present command may use a key. This is the only way from a command to a key.</summary>
     /// <returns>False if the command is refused.</returns>
@@ -372,7 +376,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         slot = Slot.Of(key.Span);
         Spend(WorkOfKey);
-        Reach(slot, slot);
+        Reach(slot, slot, key.Span);
         if (slot == FirstSlot) return Verdict == CommandEnd.Done;
         SpansSlots = true;
         if (!IsServed(slot)) RefuseFor(slot);

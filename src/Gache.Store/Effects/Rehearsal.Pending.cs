@@ -1,4 +1,5 @@
 using System.Collections;
+using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
@@ -13,7 +14,8 @@ public sealed partial class Rehearsal
 {
     private const int BytesOfOneChange = 256;
 
-    private readonly HashSet<int> unsettled = []; // slots with a pending write whose outcome only apply knows
+    private readonly HashSet<ulong> unsettled = []; // hashes of the keys with a pending write, whose outcome only apply knows
+    private readonly HashSet<int> unsettledSlots = []; // of these keys
     private readonly BitArray changedSlots = new(Slot.Count); // by pending entries, or by earlier commands of this rehearsal
     private readonly List<int> reachedSlots = []; // by the present command
     private bool isAnySlotChanged;
@@ -30,16 +32,17 @@ public sealed partial class Rehearsal
             return entry.Date <= date && !entry.IsFlush ? 1 + entry.Changes + (command.Length / BytesOfOneChange) : null;
 
         var kind = (CommandKind)command[0];
+        if (kind == CommandKind.JoinedWrites) return JoinedWrites.Of(command).Count;
         return kind is CommandKind.Time or CommandKind.Links or CommandKind.Calendar || kind.IsOfKey() ? 1 : null;
     }
 
     /// <summary>Takes a pending command into account. Call this for each in the order of the log, right after Begin.</summary>
     /// <param name="command">A command that has a <see cref="CostToFollow"/>.</param>
-    /// <remarks>Effects are made now, and undone with the rest. The slot of a plain write is closed to this rehearsal.</remarks>
+    /// <remarks>Effects are made now, and undone with the rest. The key of a plain write is closed to this rehearsal.</remarks>
     public void Follow(ReadOnlySpan<byte> command)
     {
-        bool isPlainWrite = ((CommandKind)command[0]).IsOfKey();
-        if (isPlainWrite && !Planted.Is(PlantedFault.RehearsedBeforeApplied)) unsettled.Add(Command.SlotOf(command));
+        if (((CommandKind)command[0]).IsOfKey()) Unsettle(command);
+        foreach (ReadOnlySpan<byte> write in JoinedWrites.Of(command)) Unsettle(write);
         followsTimeEntry |= (CommandKind)command[0] == CommandKind.Time;
         if (!EffectsEntry.TryOpen(command, out EffectsEntry entry)) return;
         followsTimeEntry |= !entry.HasEffects;
@@ -54,13 +57,22 @@ public sealed partial class Rehearsal
     }
 
     /// <inheritdoc/>
-    private protected override void Reach(int firstSlot, int lastSlot)
+    private protected override void Reach(int firstSlot, int lastSlot, ReadOnlySpan<byte> key = default)
     {
         bool isRange = firstSlot != lastSlot;
-        if (unsettled.Count > 0 && (isRange || unsettled.Contains(firstSlot))) Refuse(CommandEnd.EntryFull);
+        bool mayMeetWrite = unsettled.Count > 0 && (isRange || unsettledSlots.Contains(firstSlot));
+        if (mayMeetWrite && (key.IsEmpty || unsettled.Contains(XxHash3.HashToUInt64(key)))) Refuse(CommandEnd.EntryFull);
         restsOnChanges |= isAnySlotChanged && (isRange || areAllSlotsChanged || changedSlots[firstSlot]);
         hasReachedRange |= isRange || reachedSlots.Count == KeptKeys;
         if (!hasReachedRange && (reachedSlots.Count == 0 || reachedSlots[^1] != firstSlot)) reachedSlots.Add(firstSlot);
+    }
+
+    private void Unsettle(ReadOnlySpan<byte> write)
+    {
+        if (Planted.Is(PlantedFault.RehearsedBeforeApplied)) return;
+        ReadOnlySpan<byte> key = write[Command.PlaceOfKey(write)];
+        unsettled.Add(XxHash3.HashToUInt64(key));
+        unsettledSlots.Add(Slot.Of(key));
     }
 
     /// <summary>Counts all slots that the present command has reached as changed. It cannot have changed another one.</summary>

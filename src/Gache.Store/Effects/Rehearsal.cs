@@ -106,6 +106,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (capture, table.Capture) = (table.Capture, null); // a running snapshot must see none of these changes
         (backups, table.Backups) = (table.Backups, []);
         unsettled.Clear();
+        unsettledSlots.Clear();
         Events = Store.Events;
         ForgetChangedSlots();
         (followsTimeEntry, needsEntry, IndexedGrowthBytes) = (false, false, 0);

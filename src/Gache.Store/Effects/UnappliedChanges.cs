@@ -31,6 +31,7 @@ public sealed class UnappliedChanges(KeyValueStore store)
         Advance(ref time, index, Command.TimeOf(command));
         var kind = (CommandKind)command[0];
         if (kind.IsOfKey()) lastOfSlot[Command.SlotOf(command)] = index;
+        else if (kind == CommandKind.JoinedWrites) AddWrites(index, JoinedWrites.Of(command), ref effectsLeft);
         else if (EffectsEntry.TryOpen(command, out EffectsEntry entry) && !entry.IsFlush) AddEffects(index, entry, ref effectsLeft);
         else if (kind is not (CommandKind.Time or CommandKind.Links or CommandKind.Calendar)) AddUnknown(index);
     }
@@ -51,6 +52,18 @@ public sealed class UnappliedChanges(KeyValueStore store)
     /// <summary>Notes that the read uses these slots. A range conflicts with any entry, because even expiry changes its counts.</summary>
     public void Reach(int firstSlot, int lastSlot) =>
         HasConflict |= (firstSlot == lastSlot ? lastOfSlot[firstSlot] : lastOfAny) > store.AppliedIndex;
+
+    private void AddWrites(ulong index, JoinedWrites writes, ref int effectsLeft)
+    {
+        if (writes.Count > effectsLeft)
+        {
+            AddUnknown(index);
+            return;
+        }
+
+        effectsLeft -= writes.Count;
+        foreach (ReadOnlySpan<byte> write in writes) lastOfSlot[Slot.Of(write[Command.PlaceOfKey(write)])] = index;
+    }
 
     private void AddEffects(ulong index, EffectsEntry entry, ref int effectsLeft)
     {

@@ -15,19 +15,19 @@ public sealed class LargeBatchTests
         leader.Options = leader.Options with { MaxBatchEntries = Writes, MaxBatchBytes = 1 << 20 };
         leader.Found();
         room.Until("it leads", () => leader.Leads && leader.Replica.AppliedIndex == leader.Core.LastIndex);
-        ulong before = leader.Core.LastIndex;
+        ulong before = leader.Store.Revision;
         List<(int Write, ulong Applied)> answers = [];
         using (leader.Replica.Gather())
             for (int i = 0; i < Writes; i++) _ = WriteAsync(i);
 
         room.Settle(); // no tick comes to apply the rest
         Assert.Equal(Enumerable.Range(0, Writes), answers.Select(answer => answer.Write));
-        Assert.InRange(answers[0].Applied - before, 100UL, 200UL);
+        Assert.InRange(answers[0].Applied - before, 100UL, (ulong)JoinedWrites.MaxCount);
 
         async Task WriteAsync(int write)
         {
             await leader.Replica.WriteAsync(Command.EncodePut("k"u8, "v"u8)).ConfigureAwait(false);
-            answers.Add((write, leader.Replica.AppliedIndex));
+            answers.Add((write, leader.Store.Revision));
         }
     }
 }

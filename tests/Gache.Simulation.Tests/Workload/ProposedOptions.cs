@@ -37,6 +37,7 @@ internal sealed class ProposedOptions
     {
         if (entry.Kind != EntryKind.Command || !Command.TryParse(entry.Payload.Span, out CommandView view)) return;
         if (kinds.Add(view.Kind)) seen.Add(Name(view.Kind));
+        foreach (ReadOnlySpan<byte> write in JoinedWrites.Of(entry.Payload.Span)) See(entry with { Payload = write.ToArray() });
         if (WriteOptionsView.TryParse(view.Options, out WriteOptionsView options))
         {
             var parts = (WriteParts)BitConverter.ToUInt16(view.Options);

@@ -18,6 +18,11 @@ internal sealed class RefusedProposals(CommittedLog committed)
     /// <summary>Records the entries that a leader's log has, and so the places of each value.</summary>
     public void See(in Entry entry)
     {
+        foreach (Entry write in Entries.Split(entry)) SeeWrite(write);
+    }
+
+    private void SeeWrite(in Entry entry)
+    {
         if (entry.Kind != EntryKind.Command || !Command.TryParse(entry.Payload.Span, out CommandView view) || view.Value.IsEmpty) return;
         long value = ValueCodec.Decode(view.Value);
         if (value == ClientOperation.ForeignValue) return;

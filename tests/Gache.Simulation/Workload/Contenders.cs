@@ -2,6 +2,7 @@ using System.Text;
 using Gache.Raft.Log;
 using Gache.Replication;
 using Gache.Replication.Requests;
+using Gache.Simulation.Invariants;
 using Gache.Simulation.Nodes;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -54,8 +55,9 @@ internal sealed class Contenders(World world, SeededRandom random) : IWorldPart
     /// <inheritdoc/>
     public void SeeProposal(in Entry entry)
     {
-        ReadOnlyMemory<byte> payload = entry.Payload;
-        Judged += waiting.RemoveAll(one => one.Command is not null && payload.Equals(one.Command.AsMemory()));
+        foreach (Entry write in Entries.Split(entry))
+            Judged += waiting.RemoveAll(one => one.Command is not null && write.Payload.Span.SequenceEqual(one.Command));
+
         waiting.RemoveAll(static one => !one.Leader.Process.IsAlive || one.Leader.Core?.Term != one.Term);
         if (waiting.Find(static one => one.Batches > MostBatches) is { } late)
             world.Fail(new("a request starves", $"{late.Kind}, for {late.Batches} batches at {late.Leader.Process.Name}"));

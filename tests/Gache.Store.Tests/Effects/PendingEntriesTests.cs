@@ -1,6 +1,8 @@
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Items;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
 using Gache.Store.Time;
 using Xunit;
 
@@ -42,13 +44,19 @@ public sealed class PendingEntriesTests
     }
 
     [Theory]
-    [InlineData("{a}1", "EntryFull")]
+    [InlineData("{a}0", "EntryFull")]
+    [InlineData("{a}1", "Done")]
     [InlineData("{b}1", "Done")]
-    public void A_pending_plain_write_closes_its_slot(string written, string end)
+    public void A_pending_plain_write_closes_its_key_and_walks_of_its_slot(string written, string end)
     {
         using var store = new KeyValueStore();
         byte[] write = Command.EncodeSet(System.Text.Encoding.ASCII.GetBytes(written), "x"u8);
         Assert.Equal(end, Rehearse(store, [write], 1, keys => Put(keys, Key, Expiry.Never)).Seen);
+        byte[] joined = JoinedWrites.Encode([Command.EncodeDelete("other"u8), write]);
+        Assert.Equal(end, Rehearse(store, [joined], 1, keys => Put(keys, Key, Expiry.Never)).Seen);
+        var scan = new ScanQuery(default, new(Slot.Of(Command.KeyOf(write).Span), default), Slot.Count - 1, 10, 1_000, WithValues: false);
+        scan = scan with { LastSlot = scan.From.Slot };
+        Assert.Equal("EntryFull", Rehearse(store, [joined], 1, keys => keys.Scan(scan) is null ? "" : "a page").Seen);
     }
 
     [Fact]

@@ -27,6 +27,10 @@ internal sealed class RandomCommands(Random dice)
     /// <summary>Returns a command that sets a key which expires soon.</summary>
     public byte[] NextShortLived() => StoreDriver.Encode(CommandKind.Set, NextKey(Pick(Tags)), "v"u8, new WriteOptions { TtlMilliseconds = NextTtl() });
 
+    /// <summary>Returns an entry of several writes.</summary>
+    public byte[] NextJoined(KeyValueStore store) =>
+        JoinedWrites.Encode([.. Enumerable.Range(0, dice.Next(60)).Select(_ => NextOnKey(store)).Where(one => JoinedWrites.MayHold(one))]);
+
     /// <summary>Returns a command that sets a JSON document, at a key that may hold any type.</summary>
     public byte[] NextDocument() =>
         StoreDriver.Encode(CommandKind.SetDocument, NextKey(Pick(Tags)), Bytes($"\"{new string('d', Chance(4) ? 3_000 : 3)}\""), null);

@@ -82,6 +82,7 @@ public sealed class RestartTests
             if (i > EntriesOfASeed / 2 && dice.Next(30) == 0) ApplyLinks(shard, commands, dice);
             if (i > EntriesOfASeed / 2 && i % 70 == 0) shard.Apply(StoreCalendar.EncodeCommand(0, 1_800_000_000_000 + (ulong)i));
             if (i > EntriesOfASeed / 3 && i % 20 == 0) ApplyDowntime(shards, shard, (ulong)dice.Next(300));
+            if (i > EntriesOfASeed / 2 && i % 10 == 0) shard.Apply(commands.NextJoined(shard.Running));
             if (i > EntriesOfASeed * 3 / 4 && i % 5 == 0) ApplyDocument(shard, commands);
             if (i > EntriesOfASeed * 3 / 4) shard.Apply(commands.NextRevision(shard.Running, shard.TimeMilliseconds));
             if (commands.NextSlot() is var slot && shard.Running.IsServed(slot)) shard.Running.AssertWhole(slot);

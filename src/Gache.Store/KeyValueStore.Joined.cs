@@ -1,0 +1,51 @@
+using Gache.Primitives;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
+
+namespace Gache.Store;
+
+/// <summary>Entries with several plain writes.</summary>
+public sealed partial class KeyValueStore
+{
+    private readonly ReadOnlyMemory<byte>[] joinedKeys = new ReadOnlyMemory<byte>[MaxExpected];
+    private byte[]? joinedKeyBytes;
+    private ApplyResult[]? joinedResults;
+
+    /// <summary>Returns the result of a write of the <see cref="JoinedWrites"/> that were applied last.</summary>
+    /// <param name="place">The place of the write in its entry, from 0.</param>
+    public ApplyResult ResultOfJoined(int place) => joinedResults![place];
+
+    private ApplyResult ApplyJoined(JoinedWrites writes)
+    {
+        joinedResults ??= new ApplyResult[JoinedWrites.MaxCount];
+        Span<int> slots = stackalloc int[MaxExpected];
+        for (int place = 0; place < writes.Count; place++)
+        {
+            if (place % MaxExpected == 0) ExpectJoined(writes, slots);
+            bool isRead = writes.MoveNext() & Command.TryParse(writes.Current, out CommandView view);
+            Invariant.Holds(isRead && view.Kind.IsOfKey(), $"entry {AppliedIndex} has a write that cannot be read");
+            DeleteWhatIsOver(DeletedBesideACommand);
+            joinedResults[place] = ApplyToKey(slots[place % MaxExpected], view);
+            TellApplied(); // watchers must not take the writes for one transaction
+        }
+
+        return new ApplyResult(ApplyStatus.Done, Revision, false);
+    }
+
+    /// <summary>Finds the slots of the next writes, and reads the memory of their keys ahead.</summary>
+    private void ExpectJoined(JoinedWrites writes, scoped Span<int> slots)
+    {
+        Memory<byte> free = joinedKeyBytes ??= new byte[MaxExpected * JoinedWrites.MaxWriteBytes];
+        int count = 0;
+        for (; count < slots.Length && writes.MoveNext(); count++)
+        {
+            ReadOnlySpan<byte> key = writes.Current[Command.PlaceOfKey(writes.Current)];
+            key.CopyTo(free.Span);
+            joinedKeys[count] = free[..key.Length];
+            free = free[key.Length..];
+            slots[count] = Slot.Of(key);
+        }
+
+        Expect(joinedKeys.AsSpan(0, count), slots[..count], areWritten: true);
+    }
+}
