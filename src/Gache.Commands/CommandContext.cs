@@ -179,10 +179,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     internal bool TryFind(ReadOnlyMemory<byte> key, ValueKind kind, out PackedValue packed, out Collection? items)
     {
         Collection? opened = Keys.Open(key, kind);
-        StoredKey found = opened is null ? Keys.Find(key) : default;
-        packed = found is { Exists: true, Head: null } ? Unpack(found.Value) : default;
         items = opened is { Exists: true } ? opened : null;
-        return !found.Exists || packed.Kind == kind;
+        packed = default;
+        return opened is not null || TryFindPacked(key, kind, out packed);
     }
 
     /// <summary>Opens a collection that has no packed form. If the key holds another type, writes the error and returns false.</summary>
@@ -232,5 +231,12 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         draft?.ClearAndTrim(KeptDraftBytes);
         if (pooled is not null) ArrayPool<byte>.Shared.Return(pooled);
         pooled = null;
+    }
+
+    private bool TryFindPacked(ReadOnlyMemory<byte> key, ValueKind kind, out PackedValue packed)
+    {
+        StoredKey found = Keys.Find(key);
+        packed = found is { Exists: true, Head: null } ? Unpack(found.Value) : default;
+        return !found.Exists || packed.Kind == kind;
     }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Effects;
+using Gache.Store.Items;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
@@ -47,17 +48,39 @@ public sealed partial class KeyValueStore
         if (count > 1) table.ReadRootsAhead(runs[..count]); // a single busy slot is in the cache
     }
 
-    /// <summary>Reads ahead for the next effects of an entry, as many as <paramref name="slots"/> takes, and returns their slots.</summary>
-    private Span<int> ExpectEffects(scoped EffectsEntry entry, Span<int> slots)
+    /// <summary>Reads ahead for the next effects of an entry, and returns their number.</summary>
+    /// <param name="entry">The entry.</param>
+    /// <param name="slots">Takes their slots, and so limits their number.</param>
+    /// <param name="replaced">Gets a bit for each effect whose record a later one changes again, before anything reads it.</param>
+    private int ExpectEffects(scoped EffectsEntry entry, Span<int> slots, out int replaced)
     {
-        int count = 0;
-        while (count < slots.Length && entry.HasEffects)
+        (int count, int keyAt, int runAt, replaced) = (0, 0, 0, 0);
+        scoped ReadOnlySpan<byte> key = default, run = default;
+        for (; count < slots.Length && entry.HasEffects; count++)
         {
             KeyEffect effect = entry.ReadCheckedEffect();
-            slots[count++] = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;
+            slots[count] = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;
+            if (effect.Kind is EffectKind.Put or EffectKind.PutHead)
+            {
+                if (effect.Key.SequenceEqual(key)) replaced |= 1 << keyAt;
+                key = effect.Key;
+                keyAt = count;
+                if (effect.Kind == EffectKind.Put || CollectionHead.IsSmallListIn(effect.Value)) run = default; // observers get its items
+            }
+            else if (effect.Kind == EffectKind.EditRun)
+            {
+                if (effect.Key.SequenceEqual(run) && effect.Slot == slots[runAt]) replaced |= 1 << runAt;
+                run = effect.Key;
+                runAt = count;
+            }
+            else
+            {
+                if (effect.Kind is not (EffectKind.PutItem or EffectKind.RemoveItems or EffectKind.Publish)) key = default;
+                if (effect.Kind != EffectKind.Publish) run = default;
+            }
         }
 
         ExpectChanges(slots[..count]);
-        return slots[..count];
+        return count;
     }
 }

@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
+using Gache.Store.Items;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
@@ -36,19 +37,37 @@ public sealed partial class KeyValueStore
         if (KeyChanging is not null) TellChanging(entry);
         Span<int> slots = stackalloc int[MaxExpected];
         while (entry.HasEffects)
-            foreach (int slot in ExpectEffects(entry, slots)) ApplyEffect(slot, entry.ReadCheckedEffect());
+        {
+            int count = ExpectEffects(entry, slots, out int replaced);
+            for (int i = 0; i < count; i++) ApplyEffect(slots[i], entry.ReadCheckedEffect(), isReplaced: (replaced & (1 << i)) != 0);
+        }
 
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
 
-    private void ApplyEffect(int slot, in KeyEffect effect)
+    private void ApplyEffect(int slot, in KeyEffect effect, bool isReplaced)
     {
         Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} changes slot {slot}, which this shard does not serve");
-        if (effect.IsOfKey) ApplyToKey(slot, effect);
+        if (effect.Kind == EffectKind.EditRun) EditRun(slot, effect.Key, effect.Value, isContinued: isReplaced);
+        else if (isReplaced && !MayBeOver(slot, effect)) PassReplaced(slot, effect);
+        else if (effect.IsOfKey) ApplyToKey(slot, effect);
         else if (effect.Kind == EffectKind.Publish) Publish(slot, effect.Key, effect.Value);
         else if (effect.Kind == EffectKind.Flush) Flush(DatabaseFlush.Parse(effect.Value)!);
         else if (effect.Kind == EffectKind.DeferredFlush) DeferFlush(DatabaseFlush.Parse(effect.Value)!, effect.Count);
         else ApplyToItems(slot, effect);
+    }
+
+    /// <summary>Returns true if the record of an effect may have expired. The next effect would then delete it with a revision.</summary>
+    private bool MayBeOver(int slot, in KeyEffect effect) =>
+        IsOver(slot, effect.Due) || (effect.Kind == EffectKind.PutHead && (effect.Value[0] & CollectionHead.ExpiringFlag) != 0);
+
+    /// <summary>Gives a change its revision and its event, without storing a record that the next one replaces.</summary>
+    private void PassReplaced(int slot, in KeyEffect effect)
+    {
+        if (HasHiddenKeys) ExpireIfOver(slot, effect.Key, deletesFields: false);
+        Revision++;
+        if (effect.Kind == EffectKind.PutHead) TellHead(slot, effect.Key, effect.Value);
+        else Tell(KeyChangeKind.Put, slot, effect.Key, effect.Value);
     }
 
     private void Publish(int slot, ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message)
@@ -63,7 +82,6 @@ public sealed partial class KeyValueStore
     private void ApplyToItems(int slot, in KeyEffect effect)
     {
         if (effect.Kind == EffectKind.PutItem) PutItem(slot, effect.Key, effect.Value);
-        else if (effect.Kind == EffectKind.EditRun) EditRun(slot, effect.Key, effect.Value);
         else if (effect.Kind == EffectKind.SetItemDue) SetItemDue(slot, effect.Key, effect.Due);
         else if (effect.Kind == EffectKind.CopyItems) CopyItems(effect);
         else if (effect.Kind == EffectKind.AppendItems) AppendItems(effect);

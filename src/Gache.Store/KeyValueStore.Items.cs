@@ -22,6 +22,7 @@ public sealed partial class KeyValueStore
     private const int FurtherSlices = 30, ItemsOfFurtherSlice = 512, MaxFurtherBytes = 512 * 1024;
 
     private readonly SortedSet<int> sweeping = []; // the served slots that have tombstones of removed collections
+    private readonly ByteWriter runEdits = new();
     private long sweptItemBytes; // of keys and values; only its differences are equal on all replicas
 
     /// <summary>A counter that rises by about one for each item of <see cref="Pack"/>, and with reads from disk. Not replicated.</summary>
@@ -117,12 +118,16 @@ public sealed partial class KeyValueStore
         NoteChange(Trees.ItemsOf(slot), key);
     }
 
+    /// <summary>Changes a run. If the next effect on items continues these edits, it makes them together with its own.</summary>
     [SkipLocalsInit]
-    private void EditRun(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits)
+    private void EditRun(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits, bool isContinued)
     {
+        runEdits.WriteBytes(edits);
+        if (isContinued) return;
         Unsafe.SkipInit(out BlockPath path);
         table.Blocks.Seek(Trees.ItemsOf(slot), key, ref path);
-        table.EditRun(ref path, key, edits);
+        table.EditRun(ref path, key, runEdits.Written);
+        runEdits.Clear();
         NoteChange(Trees.ItemsOf(slot), key);
     }
 

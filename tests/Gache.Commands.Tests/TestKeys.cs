@@ -110,6 +110,26 @@ internal sealed class TestKeys : IDisposable
         return (end, Encoding.Latin1.GetString(reply.Written.Span));
     }
 
+    /// <summary>Runs each command as a call of its own in one rehearsal, and refuses some. Returns the other replies.</summary>
+    public List<string> RunInOneEntry(IEnumerable<(RespArgs Args, bool IsRefused)> commands)
+    {
+        var keys = new Rehearsal(Store, MaxEntryBytes);
+        List<string> replies = [];
+        keys.Begin(Now);
+        foreach ((RespArgs args, bool isRefused) in commands)
+        {
+            var reply = ReplyBuffer.Unbudgeted(keys, MaxReplyBytes);
+            var call = new CommandCall([InvocationOf(args)]) { Options = new(false, MaxValueBytes, MaxReplyBytes) };
+            keys.BeginCommand(call.Slot, outdated: null);
+            call.Execute(new CommandContext(keys, reply));
+            if (isRefused) keys.Refuse(CommandEnd.Failed);
+            if (keys.EndCommand(out _) == CommandEnd.Done) replies.Add(Encoding.Latin1.GetString(reply.Written.Span));
+        }
+
+        foreach (byte[] entry in keys.End()) Apply(entry);
+        return replies;
+    }
+
     /// <summary>Stores a hash or a list of any size as one packed value, as earlier versions did.</summary>
     public void StorePacked(string key, ReadOnlySpan<byte> packed)
     {

@@ -71,7 +71,7 @@ public sealed class ExpiryOrderTests
                 store.Run(MoveDriver.Key(0), keys =>
                 {
                     for (int i = 0; i < 8; i++) ChangeOne(keys, changed, removingPercent, expiringPercent);
-                    changed.Check(store);
+                    changed.CheckCounts(store);
                     if (isUndone) keys.Refuse(CommandEnd.Failed);
                 });
                 model.Check(store);
@@ -113,12 +113,18 @@ public sealed class ExpiryOrderTests
             if (due != 0) Sorted.Add((due, key));
         }
 
-        public void Check(KeyValueStore store)
+        public void CheckCounts(KeyValueStore store)
         {
             DueKeys dues = store.Table.Dues;
             Assert.Equal(Sorted.Count, dues.KeyCount);
             Assert.Equal(Sorted.Count > 0, dues.AreThereIn(Tree));
             Assert.Equal(Dates.Is(Sorted.Max.Due), store.HasDates);
+        }
+
+        public void Check(KeyValueStore store)
+        {
+            CheckCounts(store);
+            DueKeys dues = store.Table.Dues;
             foreach (DueKind kind in DueKinds.All)
             {
                 (ulong Due, string Key) first = Sorted.FirstOrDefault(one => DueKinds.Of(one.Due) == kind, (Due: 0ul, Key: ""));

@@ -64,12 +64,12 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
         if (hasRoutes && (routes ??= new()).TrySeek(root, key, hash, ref path)) return;
         Block leaf = SeekLeaf(slot, key, ref path);
         if (leaf.IsNone) return;
-        if (hasRoutes) routes!.Note(hash, in path);
 
         // An existing key is found by its fingerprint, without a look at the other records.
         int found = BlockSearch.Find(leaf, key, path.Fingerprint);
         path.IsFound = found >= 0;
         path.Set(0, leaf, path.IsFound ? found : BlockSearch.LowerBound(leaf, key));
+        if (hasRoutes) routes!.Note(hash, in path);
     }
 
     /// <summary>Returns the leaf that a key belongs to, and notes the path above it. An empty slot has no leaf.</summary>

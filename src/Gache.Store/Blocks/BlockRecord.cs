@@ -80,6 +80,9 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
 
     public bool IsHead => (Flags & HeadFlag) != 0;
 
+    /// <summary>True for the head of a hash that has <see cref="Items.FieldDues"/>.</summary>
+    public bool HasExpiringFields => IsHead && (Value[0] & Items.CollectionHead.ExpiringFlag) != 0;
+
     /// <summary>False if the key surely never expires. A hash also ends with its last field.</summary>
     public bool MayExpire => (Flags & (ExpiresFlag | HeadFlag)) != 0;
 
@@ -263,6 +266,13 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
         to += ItemHeadBytes;
         foreach (byte one in prefix) *to++ = one;
         item.CopyTo(new Span<byte>(to, item.Length));
+    }
+
+    /// <summary>Replaces the revision, and the value by one of the same length. The value must not be large.</summary>
+    public void Overwrite(ulong revision, ReadOnlySpan<byte> value)
+    {
+        if (HasRevision) Unsafe.WriteUnaligned(at + sizeof(ushort), revision);
+        value.CopyTo(new Span<byte>(at + length - value.Length, value.Length));
     }
 
     /// <summary>Writes the record. A long key without a large value gets a copy in <paramref name="longKeys"/>.</summary>

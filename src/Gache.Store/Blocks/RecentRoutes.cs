@@ -9,8 +9,9 @@ internal sealed unsafe class RecentRoutes
 
     private const int Count = 2_048;
 
-    private readonly (uint Hash, uint Route)[] known = new (uint, uint)[Count];
+    private readonly Known[] known = new Known[Count];
     private (int Tree, uint Route) last;
+    private int lastIndex;
     private bool isRepeating; // the last two searches ended in one leaf, as at the end of a queue
 
     /// <summary>Does what <see cref="BlockForest.Seek"/> does, if a known route leads to the key's leaf.</summary>
@@ -21,11 +22,16 @@ internal sealed unsafe class RecentRoutes
     public bool TrySeek(Block root, ReadOnlySpan<byte> key, uint hash, ref BlockPath path)
     {
         hash ^= (uint)root.Slot;
-        ref (uint Hash, uint Route) entry = ref known[hash % Count];
-        if (entry.Hash == hash) return TryFollow(root, entry.Route, key, ref path);
-        if (!isRepeating || last.Tree != root.Slot) return false;
-        entry = (hash, last.Route);
-        return TryFollow(root, last.Route, key, ref path);
+        ref Known entry = ref known[hash % Count];
+        if (entry.Hash != hash)
+        {
+            if (!isRepeating || last.Tree != root.Slot) return false;
+            entry = new Known(hash, last.Route, lastIndex);
+        }
+
+        if (!TryFollow(root, entry.Route, entry.Index, key, ref path)) return false;
+        entry.Index = lastIndex = path.IndexAt(0);
+        return true;
     }
 
     /// <summary>Remembers the result of a search.</summary>
@@ -34,11 +40,12 @@ internal sealed unsafe class RecentRoutes
         uint route = 0;
         for (int level = 1; level <= path.RootLevel; level++) route = (route << 8) | (byte)path.IndexAt(level);
         hash ^= (uint)path.Slot;
-        known[hash % Count] = (hash, route);
+        lastIndex = path.IndexAt(0);
+        known[hash % Count] = new Known(hash, route, lastIndex);
         (isRepeating, last) = (last == (path.Slot, route), (path.Slot, route));
     }
 
-    private static bool TryFollow(Block block, uint route, ReadOnlySpan<byte> key, ref BlockPath path)
+    private static bool TryFollow(Block block, uint route, int index, ReadOnlySpan<byte> key, ref BlockPath path)
     {
         (path.Slot, path.RootLevel) = (block.Slot, block.Level);
         for (int level = block.Level; level > 0; level--, route >>= 8)
@@ -49,9 +56,17 @@ internal sealed unsafe class RecentRoutes
             block = new Block(block[child].Child);
         }
 
-        int i = BlockSearch.Find(block, key, path.Fingerprint);
-        path.IsFound = i >= 0;
-        if (i < 0) i = key.SequenceCompareTo(block.Last.Key) > 0 ? block.Count : BlockSearch.LowerBound(block, key);
+        // The key is often still at its position, or still belongs there.
+        int i = Math.Min(index, block.Count);
+        int order = i < block.Count ? block[i].Key.SequenceCompareTo(key) : 1;
+        path.IsFound = order == 0;
+        if (order < 0 || (order > 0 && i > 0 && block[i - 1].Key.SequenceCompareTo(key) >= 0))
+        {
+            i = BlockSearch.Find(block, key, path.Fingerprint);
+            path.IsFound = i >= 0;
+            if (i < 0) i = key.SequenceCompareTo(block.Last.Key) > 0 ? block.Count : BlockSearch.LowerBound(block, key);
+        }
+
         path.Set(0, block, i);
         return path.IsFound || (i > 0 && i < block.Count) || IsWithinSeparator(in path, key, isBehind: i > 0);
     }
@@ -68,4 +83,7 @@ internal sealed unsafe class RecentRoutes
 
         return true;
     }
+
+    /// <summary>The result of a search, with the position that the key had in its leaf.</summary>
+    private record struct Known(uint Hash, uint Route, int Index);
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Commands;
 using Gache.Store.Time;
@@ -109,7 +110,7 @@ public ref struct EffectsEntry
             if (!rest.TryReadReceipt(out _, out _)) return false;
 
         while (rest.HasEffects)
-            if (!rest.TryReadEffect(out _)) return false;
+            if (!KeyEffect.TrySkip(ref rest.effects)) return false;
 
         return !Dates.Is(entry.Date) && entry.Changes >= 0;
     }
@@ -130,6 +131,7 @@ public ref struct EffectsEntry
     }
 
     /// <summary>Reads the next effect of an entry that <see cref="TryParse"/> has checked.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal KeyEffect ReadCheckedEffect() => new(ref effects);
 
     private static bool TrySplit(ReadOnlySpan<byte> command, out EffectsEntry entry)

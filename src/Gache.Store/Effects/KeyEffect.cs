@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Items;
 
@@ -77,7 +78,21 @@ internal enum EffectKind : byte
 /// </remarks>
 internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 {
+    // The kinds that have a part, as one bit each. Every effect is read several times, and comparisons would be many branches.
+    private const uint KindsOfKeys = (1 << (int)EffectKind.Put) | (1 << (int)EffectKind.Remove) | (1 << (int)EffectKind.SetDue)
+        | (1 << (int)EffectKind.PutHead) | (1 << (int)EffectKind.EditHead) | (1 << (int)EffectKind.Splice)
+        | (1 << (int)EffectKind.CopyValue) | (1 << (int)EffectKind.SpliceDocument) | (1 << (int)EffectKind.SpliceString);
+
+    private const uint KindsWithDue = (KindsOfKeys & ~(1u << (int)EffectKind.Remove)) | (1 << (int)EffectKind.SetItemDue);
+
+    private const uint KindsWithCount = (1 << (int)EffectKind.RemoveItems) | (1 << (int)EffectKind.CopyItems)
+        | (1 << (int)EffectKind.AppendItems) | (1 << (int)EffectKind.ThinItems) | (1 << (int)EffectKind.DeferredFlush);
+
+    private const uint KindsWithoutValue = (1 << (int)EffectKind.Remove) | (1 << (int)EffectKind.SetDue)
+        | (1 << (int)EffectKind.RemoveItems) | (1 << (int)EffectKind.DropItems) | (1 << (int)EffectKind.SetItemDue);
+
     /// <summary>Reads an effect without checking it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public KeyEffect(scoped ref ByteReader reader)
         : this((EffectKind)reader.ReadByte(), reader.ReadBytes(reader.ReadUInt16()))
     {
@@ -92,8 +107,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     public ReadOnlySpan<byte> Key { get; } = key;
 
     /// <summary>True if the effect changes a key of the store. All others name their slot.</summary>
-    public bool IsOfKey => Kind is <= EffectKind.PutHead or EffectKind.EditHead or EffectKind.Splice or EffectKind.CopyValue
-        or EffectKind.SpliceDocument or EffectKind.SpliceString;
+    public bool IsOfKey => IsOneOf(KindsOfKeys);
 
     public int Slot { get; init; }
 
@@ -107,15 +121,11 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     /// <summary>The most bytes of the encoded effect.</summary>
     public int MaxBytes => 15 + Key.Length + (HasValue ? Value.Length : 0);
 
-    private bool HasDue => IsOfKey ? Kind != EffectKind.Remove : Kind == EffectKind.SetItemDue;
+    private bool HasDue => IsOneOf(KindsWithDue);
 
-    private bool HasCount => Kind is EffectKind.RemoveItems or EffectKind.CopyItems or EffectKind.AppendItems or EffectKind.ThinItems
-        or EffectKind.DeferredFlush;
+    private bool HasCount => IsOneOf(KindsWithCount);
 
-    private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish
-        or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice or EffectKind.SpliceDocument
-        or EffectKind.CopyItems or EffectKind.CopyValue or EffectKind.AppendItems or EffectKind.ThinItems or EffectKind.DeferredFlush
-        or EffectKind.SpliceString;
+    private bool HasValue => !IsOneOf(KindsWithoutValue);
 
     private bool IsValid => Key.IsEmpty == (Kind is EffectKind.Flush or EffectKind.DeferredFlush) && Slot < Slots.Slot.Count
         && Value.Length <= StoreLimits.MaxStoredBytes && FitsItsKind;
@@ -149,6 +159,13 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         return reader.IsValid && effect.IsValid;
     }
 
+    /// <summary>Passes an effect. Returns false if it is malformed.</summary>
+    public static bool TrySkip(scoped ref ByteReader reader)
+    {
+        var effect = new KeyEffect(ref reader);
+        return reader.IsValid && effect.IsValid;
+    }
+
     /// <summary>Encodes the effect. The value comes last.</summary>
     public void WriteTo(ByteWriter writer)
     {
@@ -160,4 +177,6 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         if (HasCount) writer.WriteUInt32((uint)Count);
         if (HasValue) writer.WriteBlob(Value);
     }
+
+    private bool IsOneOf(uint kinds) => ((kinds >> (int)Kind) & 1) != 0;
 }

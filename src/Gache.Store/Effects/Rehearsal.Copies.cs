@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Items;
@@ -44,7 +43,7 @@ public sealed partial class Rehearsal
     /// <summary>Copies a large value that apply will find under its key. Returns false, and does nothing, for any other value.</summary>
     private bool TryCopyValue(ReadOnlyMemory<byte> source, ReadOnlyMemory<byte> target, Expiry expiry)
     {
-        if (changed.GetValueOrDefault(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
+        if (changed.Find(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
         if (!TryFind(slot, source, out BlockRecord record) || !record.IsLarge || record.IsHead) return false;
         if (Store.Cold.MayHold(source.Span) || Store.Cold.MayHold(target.Span)) return false;
         if (source.Span.SequenceEqual(target.Span))
@@ -55,7 +54,7 @@ public sealed partial class Rehearsal
         else PutOrdinary(target, record.Value, expiry); // a large value is outside the blocks, so no change moves it
 
         if (IsRefused) return true;
-        CollectionsMarshal.GetValueRefOrNullRef(changed, target).Source = source;
+        changed.GetOrAdd(target).Source = source;
         hasCopiedValues = true;
         return true;
     }
@@ -81,7 +80,7 @@ public sealed partial class Rehearsal
     /// <summary>Writes the effects of copied values, before any other effect on a key can change their sources.</summary>
     private void WriteCopiedValues()
     {
-        foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
+        foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed.Entries)
         {
             if (!NamesSource(key, change) || IsRefused || !table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord now)) continue;
             Write(new KeyEffect(EffectKind.CopyValue, key.Span) { Due = now.Due, Value = change.Source.Span });
@@ -91,7 +90,7 @@ public sealed partial class Rehearsal
 
     /// <summary>Returns true if a key's effect names its source. A source that is itself a copy may be overwritten first.</summary>
     private bool NamesSource(ReadOnlyMemory<byte> key, in ChangedKey change) =>
-        !change.Source.IsEmpty && (change.Source.Span.SequenceEqual(key.Span) || changed.GetValueOrDefault(change.Source).Source.IsEmpty);
+        !change.Source.IsEmpty && (change.Source.Span.SequenceEqual(key.Span) || changed.Find(change.Source).Source.IsEmpty);
 
     /// <summary>Limits copied bytes as if they were in the log. So each member has the memory, and a large copy gets a loan.</summary>
     private void NoteUnlogged(long bytes)

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Items;
@@ -28,12 +27,12 @@ public sealed partial class Rehearsal
         int length = oldLength == 0 ? 0 : DocumentSplice.LengthAfter(splice, oldLength);
         if (length == 0) Refuse(CommandEnd.Failed); // a fault of the command must not reach the log
 
-        List<KeptRange>? kept = changed.GetValueOrDefault(key) is { ValueBytes: not null } earlier ? earlier.Kept : [new(0, 0, oldLength)];
+        List<KeptRange>? kept = changed.Find(key) is { ValueBytes: not null } earlier ? earlier.Kept : [new(0, 0, oldLength)];
         if (!TryChange(slot, key, DocumentRecord.HeadBytes + length)) return;
         table.SpliceDocument(slot, key.Span, KeyVersion.Pending, splice, old.Due);
         if (kept is null) return;
         Spend((long)WorkOfKeptRange * kept.Count);
-        CollectionsMarshal.GetValueRefOrNullRef(changed, key).Kept = DocumentSplice.Compose(kept, splice);
+        changed.GetOrAdd(key).Kept = DocumentSplice.Compose(kept, splice);
     }
 
     /// <inheritdoc/>
@@ -43,7 +42,7 @@ public sealed partial class Rehearsal
         if (!old.IsEmpty && old.SequenceEqual(value) && TryCopyValue(key, key, expiry)) return;
         List<KeptRange>? kept = old.IsEmpty ? null : DocumentSplice.Compare(old, value);
         Put(key, value, expiry);
-        if (kept is not null && !IsRefused) CollectionsMarshal.GetValueRefOrNullRef(changed, key).Kept = kept;
+        if (kept is not null && !IsRefused) changed.GetOrAdd(key).Kept = kept;
     }
 
     /// <summary>Returns the string that apply will find under a key. It is empty if the log must get all of a new value.</summary>
@@ -51,7 +50,7 @@ public sealed partial class Rehearsal
     {
         if (value.Length is <= BlockRecord.InlineBytesMax or > StoreLimits.MaxValueBytes) return default;
         if (Store.FeatureLevel < FeatureGates.SplicedStrings || Store.Cold.MayHold(key.Span)) return default;
-        if (changed.GetValueOrDefault(key).ValueBytes is not null || !TryReach(key, out int slot)) return default;
+        if (changed.Find(key).ValueBytes is not null || !TryReach(key, out int slot)) return default;
         if (!TryFind(slot, key, out BlockRecord old) || old.IsHead || old.ValueLength > StoreLimits.MaxValueBytes) return default;
         return PackedValue.HasMagic(value) || PackedValue.HasMagic(old.Value) ? default : old.Value;
     }

@@ -93,7 +93,7 @@ public sealed partial class Rehearsal
         if (IsRefused) return;
         WriteKeyEffects();
         changedBeforeFlush ??= new(ByteKeys.Instance);
-        foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
+        foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed.Entries)
             changedBeforeFlush.TryAdd(key, new ChangedKey(change.Slot, change.OldBytes, ValueBytes: 0, Old: change.Old));
 
         changed.Clear();

@@ -27,7 +27,7 @@ public sealed partial class Rehearsal
     /// <summary>An item grows by at most this many bytes when it is rewritten in a new form.</summary>
     private const int GrowthOfRewrite = 16;
 
-    private readonly Dictionary<ReadOnlyMemory<byte>, Collection> open = new(ByteKeys.Instance); // by the present command
+    private readonly KeyMap<Collection> open = new(); // by the present command; null for a closed one
     private readonly CompactBuffers?[] compactBuffers = new CompactBuffers[4]; // for the first compact collections that a command opens
     private int usedCompactBuffers;
 
@@ -40,12 +40,12 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
     {
-        Collection? known = null;
-        if (open.Count > 0 && open.TryGetValue(key, out known) && known.Exists) return known.Kind == kind && !IsRefused ? known : null;
+        Collection? known = open.Find(key);
+        if (known is { Exists: true }) return known.Kind == kind && !IsRefused ? known : null;
         if (known is { IsNew: true, Due: 0 } && known.Kind == kind && !IsRefused) return known; // a command may name a missing key twice
         if (known is not null) Close(key);
         Collection? opened = base.Open(key, kind);
-        if (opened is not null) open[key] = opened;
+        if (opened is not null) open.GetOrAdd(key) = opened;
         if (opened is { Compact: { } compact })
         {
             Spend(compact.Bytes.Length);
@@ -131,9 +131,10 @@ public sealed partial class Rehearsal
         Spend((WorkOfChange / 2) + (2L * value.Length));
         if (value.Length > StoreLimits.MaxStoredBytes) Refuse(CommandEnd.TooLarge);
         if (!TryChange(collection)) return false;
-        Write(new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value });
         Unsafe.SkipInit(out BlockPath path);
         table.Blocks.Seek(collection.Tree, key, ref path);
+        if (path.IsFound && path.Record.Flags == 0 && path.Record.PlainValue.SequenceEqual(value)) return false; // only the head changes
+        Write(new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value });
         BlockRecord? old = undo.Keep(collection.Tree, key, path.IsFound ? path.Record : null);
         Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
         long added = old is { } replaced ? value.Length - replaced.ValueLength : CollectionHead.BytesOfItem(key.Length, value.Length);
@@ -252,7 +253,7 @@ public sealed partial class Rehearsal
     private Collection? Create(int slot, ReadOnlyMemory<byte> key, ValueKind kind, ulong due)
     {
         Clear(slot, key);
-        return IsRefused ? null : open[key] = new Collection(this, table, slot, key, kind, null) { Due = due };
+        return IsRefused ? null : open.GetOrAdd(key) = new Collection(this, table, slot, key, kind, null) { Due = due };
     }
 
     private void Note(Collection collection, int items, long bytes)
@@ -312,17 +313,17 @@ public sealed partial class Rehearsal
 
     private void Close(ReadOnlyMemory<byte> key)
     {
-        if (open.Count == 0 || !open.Remove(key, out Collection? collection)) return;
+        if (open.Count == 0 || open.Find(key) is not { } collection) return;
+        open.GetOrAdd(key) = null;
         Save(collection);
         collection.IsClosed = true;
     }
 
     private void CloseAll()
     {
-        if (open.Count == 0) return;
-        foreach (Collection collection in open.Values) Save(collection);
-        bool isLarge = open.Count > KeptKeys;
+        foreach ((_, Collection? collection) in open.Entries)
+            if (collection is not null) Save(collection);
+
         open.Clear();
-        if (isLarge) open.TrimExcess();
     }
 }

@@ -53,6 +53,7 @@ public sealed partial class Rehearsal
             changedSlots[slot] = isAnySlotChanged = true;
             if (effect.IsOfKey) RedoOnKey(slot, effect);
             else RedoOnItems(Trees.ItemsOf(slot), effect);
+            undo.DropRepeats();
         }
     }
 

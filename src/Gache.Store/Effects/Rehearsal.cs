@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
@@ -40,7 +39,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private readonly NamedValues namedValues = new();
     private readonly ByteWriter encodedSplice = new();
     private readonly ByteWriter messages = new(); // of the present command
-    private readonly Dictionary<ReadOnlyMemory<byte>, ChangedKey> changed = new(ByteKeys.Instance); // by the present command
+    private readonly KeyMap<ChangedKey> changed = new(); // by the present command
     private SnapshotCapture? capture;
     private SlotsCapture[] backups = [];
     private (int Undo, int Effects, int Changes) before; // the present command
@@ -168,7 +167,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <remarks>It changes only a large value that the present command has stored. See DESIGN.md, "Rehearsals".</remarks>
     public override bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part)
     {
-        if (changed.GetValueOrDefault(key) is not { Slot: int slot, ValueBytes: int oldLength }) return false;
+        if (changed.Find(key) is not { Slot: int slot, ValueBytes: int oldLength }) return false;
         if (!TryFind(slot, key, out BlockRecord record)) return false;
         if (!record.IsLarge || record.IsHead || PackedValue.MayResultFrom(record.Value, offset, part)) return false;
         LargeBytes value = record.Large;
@@ -192,7 +191,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public override StoredKey Find(ReadOnlyMemory<byte> key)
     {
         StoredKey found = base.Find(key);
-        return hasPadding && changed.GetValueOrDefault(key).ValueBytes is { } length && length < found.Bytes.Length
+        return hasPadding && changed.Find(key).ValueBytes is { } length && length < found.Bytes.Length
             ? new StoredKey(found.Version, found.Value[..length], found.ExpiresIn)
             : found;
     }
@@ -201,7 +200,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public override bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead)
     {
         bool exists = base.TryFindValue(key, out value, out hasHead);
-        if (hasPadding && changed.GetValueOrDefault(key).ValueBytes is { } length && length < value.Length) value = value[..length];
+        if (hasPadding && changed.Find(key).ValueBytes is { } length && length < value.Length) value = value[..length];
         return exists;
     }
 
@@ -234,12 +233,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             UndoTo(before.Undo, willBeApplied: false);
             changes = before.Changes;
         }
+        else if (replacedTombstones.Count == 0) undo.DropRepeats(); // tombstones refer to positions in that log
 
         HasMessages |= messages.Length > 0 && !IsRefused;
         messages.ClearAndTrim(KeptBytes);
-        bool isLarge = changed.Count > KeptKeys;
         changed.Clear();
-        if (isLarge) changed.TrimExcess();
         existedAtLastEvent = null;
         hasChanged = effects.Length > before.Effects || (mayFillGroup && parts.Count > 0);
         if (droppedIndex is { } index && hasChanged && ReceiptCapacity >= reservedBytes)
@@ -287,12 +285,12 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <inheritdoc/>
     private protected override bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record)
     {
-        if (open.Count > 0 && open.TryGetValue(key, out Collection? collection)) Save(collection);
+        if (open.Count > 0 && open.Find(key) is { } collection) Save(collection);
         if (!table.Blocks.TryFind(slot, key.Span, out record) || table.Flushed.Contains(slot, record)) return false;
         Store.Reads?.Note(key.Span, Store.Revision);
         if (record.IsLarge) Found?.Note(slot, record);
         bool isOver = record.Expires && Store.Remaining(slot, record.Due, Now) == 0;
-        if (record.IsHead && !isOver) isOver = MeetFields(slot, FieldDues.Of(record));
+        if (record.HasExpiringFields && !isOver) isOver = MeetFields(slot, FieldDues.Of(record));
         hasMetExpired |= isOver;
         return !isOver;
     }
@@ -357,12 +355,16 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         Spend(WorkOfChange + (2L * (copiedBytes ?? valueBytes ?? 0)));
         if (Verdict != CommandEnd.Done) return false;
         if (Events != KeyEvents.None) NoteExistence(slot, key);
-        ref ChangedKey change = ref CollectionsMarshal.GetValueRefOrAddDefault(changed, key, out bool isKnown);
-        if (!isKnown)
+        int known = changed.Count;
+        ref ChangedKey change = ref changed.GetOrAdd(key);
+        if (changed.Count > known)
         {
-            change = undo.Keep(slot, key.Span) is { } old
-                ? new ChangedKey(slot, SizeOf(old), null, Old: CountedSizeOf(slot, old))
-                : new ChangedKey(slot, 0, null);
+            change.Slot = slot;
+            if (undo.Keep(slot, key.Span) is { } old)
+            {
+                change.OldBytes = SizeOf(old);
+                if (tally.IsOn) change.Old = CountedSizeOf(slot, old);
+            }
         }
 
         if (valueBytes is { } bytes)
@@ -370,7 +372,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             writtenBytes += bytes - (change.ValueBytes ?? 0);
             bool isFirst = change.ValueBytes is null;
             bool isOnlyEdited = isFirst || change.Edited == edited;
-            change = change with { ValueBytes = bytes, Edited = isOnlyEdited ? edited : null, Splice = isFirst ? splice : null };
+            (change.ValueBytes, change.Edited, change.Splice) = (bytes, isOnlyEdited ? edited : null, isFirst ? splice : null);
             (change.Source, change.Kept) = (default, null);
         }
 
@@ -384,15 +386,19 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         WriteKeyEffects();
         WriteMessages();
         if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
-        if (!IsRefused) Admit();
+        if (IsRefused) return;
+        if (mayFillGroup || tally.MayRefuse) Admit();
+        else CheckEntrySize();
     }
 
     /// <summary>Writes one effect for each key that the command changed, however often it did.</summary>
     private void WriteKeyEffects()
     {
         if (hasCopiedValues) WriteCopiedValues();
-        foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
+        foreach (ref var entry in changed.Entries)
         {
+            ReadOnlyMemory<byte> key = entry.Key;
+            ref readonly ChangedKey change = ref entry.Value;
             if (EntryBytes > MaxEntryBytes || IsRefused) break;
             if (hasPadding && table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord wide) && change.ValueBytes < wide.ValueLength)
                 table.Set(change.Slot, key.Span, wide.Revision, wide.Value[..change.ValueBytes.Value], wide.Due);
@@ -403,7 +409,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 (stores, growth) = (true, growth + SizeOf(now));
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
                 if (kind == EffectKind.SetDue) AllowReserve(takesJobs: false); // an expiry will free the memory
-                if (NamesSource(key, change)) continue;
+                if (hasCopiedValues && NamesSource(key, change)) continue;
                 if (change.Edited is { Edits: { IsEmpty: false } edits })
                 {
                     Write(new KeyEffect(EffectKind.EditHead, key.Span) { Due = now.Due, Value = edits });
@@ -431,8 +437,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         if (tally.IsOn)
         {
-            foreach ((ReadOnlyMemory<byte> key, ChangedKey first) in changedBeforeFlush ?? []) changed[key] = first;
-            foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
+            foreach ((ReadOnlyMemory<byte> key, ChangedKey first) in changedBeforeFlush ?? []) changed.GetOrAdd(key) = first;
+            foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed.Entries)
             {
                 bool exists = table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord record);
                 KeySize now = exists ? tally.CountedSizeOf(change.Slot, record, isOld: false) : default;

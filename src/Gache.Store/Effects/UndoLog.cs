@@ -15,12 +15,12 @@ namespace Gache.Store.Effects;
 /// </remarks>
 internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
 {
-    private const int KeptBytes = 64 * 1024;
+    private const int KeptBytes = 256 * 1024;
     private const int ChunkBytes = 1_000_000;
 
     private readonly Stack<byte[]> chunks = new();
     private readonly ByteWriter bytes = new(); // the records after the last chunk
-    private (int Tree, int At, int Length) lastKey, lastItem; // the keys of the latest such records in `bytes`
+    private (int Tree, int At, int Length) lastKey, lastItem; // the keys of the latest such records in `bytes` that are no repeats
 
     /// <summary>The number of kept records.</summary>
     public int Count { get; private set; }
@@ -88,6 +88,17 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
         EndRange(tree, from.Length, sizeof(int), existed: false);
     }
 
+    /// <summary>Forgets the last records, as far as they repeat a key. Call this only if their changes cannot be undone alone.</summary>
+    public void DropRepeats()
+    {
+        for (; bytes.Length > 0 && MemoryMarshal.Read<Trailer>(bytes.Written[^sizeof(Trailer)..]).IsRepeat; Count--)
+        {
+            Trailer old = Pop<Trailer>();
+            if (old.HasDetails && Pop<Details>().Large is not 0 and nint large) new LargeBytes(large).Release(ledger);
+            Pop(old.ValueLength + old.KeyLength);
+        }
+    }
+
     /// <summary>Puts records back, the latest first, until this many are left.</summary>
     /// <param name="count">The number of records that stay.</param>
     /// <param name="willBeApplied">True if apply will make the same changes. Blocks that have grown then keep their size for it.</param>
@@ -144,7 +155,7 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
     {
         ref (int Tree, int At, int Length) last = ref Trees.IsOfItems(tree) ? ref lastItem : ref lastKey;
         bool isRepeat = last.Tree == tree && last.Length > 0 && key.SequenceEqual(bytes.Written.Slice(last.At, last.Length));
-        last = (tree, bytes.Length, key.Length);
+        if (!isRepeat) last = (tree, bytes.Length, key.Length);
         bytes.WriteBytes(key);
         return isRepeat;
     }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 
 namespace Gache.Store.Items;
@@ -75,6 +76,7 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>Returns an item's part of <see cref="Bytes"/>, given the lengths of its key in the tree and of its value.</summary>
     internal static long BytesOfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.HeadBytes + keyBytes + valueBytes;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)] // a returned copy would have to wait for the stores of its flags
     internal static CollectionHead Parse(ReadOnlySpan<byte> value)
     {
         if (IsCompactIn(value))
@@ -102,6 +104,8 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     internal static ValueKind KindOf(ReadOnlySpan<byte> value) => (ValueKind)(value[0] & KindMask);
 
     internal static bool IsCompactIn(ReadOnlySpan<byte> value) => value is [var type, ..] && (type & CompactFormat.Flag) != 0;
+
+    internal static bool IsSmallListIn(ReadOnlySpan<byte> value) => (value[0] & SmallListFlag) != 0;
 
     /// <summary>Returns the type's own state, given the value that this head was read from.</summary>
     internal ReadOnlySpan<byte> StateIn(ReadOnlySpan<byte> value) =>

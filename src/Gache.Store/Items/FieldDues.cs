@@ -30,8 +30,7 @@ internal readonly record struct FieldDues(FirstDues First, FirstDues Last)
         && (First.Running == 0 || DueKinds.Of(First.Running) == DueKind.Running) && (First.Date == 0 || Dates.Is(First.Date));
 
     /// <summary>Returns the times in the record of a key. Only the head of a hash can have any.</summary>
-    public static FieldDues Of(BlockRecord record) =>
-        record.IsHead && (record.Value[0] & CollectionHead.ExpiringFlag) != 0 ? Parse(record.Value) : default;
+    public static FieldDues Of(BlockRecord record) => record.HasExpiringFields ? Parse(record.Value) : default;
 
     /// <summary>Returns the length of the format at the end of a head.</summary>
     public static int LengthIn(ReadOnlySpan<byte> head) => (Word(head, 4) & BothKindsFlag) != 0 ? MaxBytes : Bytes;

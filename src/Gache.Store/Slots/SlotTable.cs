@@ -428,15 +428,34 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     {
         int slot = path.Slot;
         BeforeChange(slot, draft.Key, in path, IsCaptured ? Preimages.WeightOf(draft) : 0);
+        if (path.IsFound && TryOverwrite(slot, path.Record, draft)) return true;
         bool existed = path.IsFound;
         LargeBytes old = default;
-        if (existed) old = TakeOut(slot, path.Record, draft.Key);
+        bool keepsDue = existed && path.Record.Due == draft.Due;
+        if (existed) old = TakeOut(slot, path.Record, draft.Key, keepsDue);
         else Count(slot, draft.Key, 1);
 
-        TakeIn(slot, Blocks.Put(ref path, draft));
+        TakeIn(slot, Blocks.Put(ref path, draft), keepsDue);
         Blocks.Settle();
         if (old.Address != 0) old.Release(ledger);
         return existed;
+    }
+
+    /// <summary>Changes a record in its place, if that changes no size and no expiry. Most changes of a head are of this kind.</summary>
+    private bool TryOverwrite(int tree, BlockRecord record, in RecordDraft draft)
+    {
+        if (record.Flags != draft.Flags || record.IsLarge || record.Tail.Length != draft.Tail.Length) return false;
+        if (record.Due != draft.Due || Flushed.Exist || Cold.IsOn) return false;
+
+        // The blocks above a run count its elements, and a head may have the expiry times of fields.
+        if (record.IsHead && (Trees.IsOfItems(tree) || ((record.Tail[0] | draft.Tail[0]) & CollectionHead.ExpiringFlag) != 0)) return false;
+        bool isReserved = IsReserved(tree, draft.Key);
+        if (isReserved) Applications.Count(record, -1);
+        SubtractChecksum(tree, record);
+        record.Overwrite(draft.Revision, draft.Tail);
+        AddChecksum(tree, record);
+        if (isReserved) Applications.Count(record, 1);
+        return true;
     }
 
     private void BeforeChange(int tree, ReadOnlySpan<byte> key, in BlockPath present, long newWeight)
@@ -452,16 +471,36 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
 
     private static bool IsReserved(int tree, ReadOnlySpan<byte> key) => ReservedKeys.IsReserved(key) && Trees.IsOfKeys(tree);
 
-    private void AddDues(int tree, BlockRecord record)
+    private void AddFieldDues(int tree, BlockRecord record)
     {
         (ulong pausing, ulong running, ulong date) = FieldDues.Of(record).First;
         if (pausing != 0) Dues.Add(DueKeys.HashesOf(tree), pausing, record.Key);
         if (running != 0) Dues.Add(DueKeys.HashesOf(tree), running, record.Key);
         if (date != 0) Dues.Add(DueKeys.HashesOf(tree), date, record.Key);
-        if (!record.Expires) return;
-        if (Trees.IsOfItems(tree)) DueFields.Add(tree, record.Due, record.Key);
-        else Dues.Add(tree, record.Due, record.Key);
-        if (IsReserved(tree, record.Key)) Reserved.CountExpiry(tree, record.Key, 1);
+    }
+
+    private void RemoveFieldDues(int tree, BlockRecord record)
+    {
+        (ulong pausing, ulong running, ulong date) = FieldDues.Of(record).First;
+        if (pausing != 0) Dues.Remove(DueKeys.HashesOf(tree), pausing, record.Key);
+        if (running != 0) Dues.Remove(DueKeys.HashesOf(tree), running, record.Key);
+        if (date != 0) Dues.Remove(DueKeys.HashesOf(tree), date, record.Key);
+    }
+
+    private void AddDue(int tree, ulong due, ReadOnlySpan<byte> key)
+    {
+        if (Trees.IsOfItems(tree)) DueFields.Add(tree, due, key);
+        else if (IsRehearsing) Dues.Count(tree, due, 1);
+        else Dues.Add(tree, due, key);
+        if (IsReserved(tree, key)) Reserved.CountExpiry(tree, key, 1);
+    }
+
+    private void RemoveDue(int tree, ulong due, ReadOnlySpan<byte> key)
+    {
+        if (Trees.IsOfItems(tree)) DueFields.Remove(tree, due, key);
+        else if (IsRehearsing) Dues.Count(tree, due, -1);
+        else Dues.Remove(tree, due, key);
+        if (IsReserved(tree, key)) Reserved.CountExpiry(tree, key, -1);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -469,6 +508,20 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     {
         checksums[tree] += checksum;
         Checksum += checksum;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void AddChecksum(int tree, BlockRecord record)
+    {
+        if (IsRehearsing) RehearsedChecksum += record.LocalChecksumIn(tree);
+        else AddChecksum(tree, record.ChecksumIn(tree));
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void SubtractChecksum(int tree, BlockRecord record)
+    {
+        if (IsRehearsing) RehearsedChecksum -= record.LocalChecksumIn(tree);
+        else AddChecksum(tree, UInt128.Zero - record.ChecksumIn(tree));
     }
 
     private void Count(int tree, ReadOnlySpan<byte> key, int change)
@@ -481,39 +534,31 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void TakeIn(int slot, BlockRecord record)
+    private void TakeIn(int slot, BlockRecord record, bool keepsDue = false)
     {
-        if (IsRehearsing) RehearsedChecksum += record.LocalChecksumIn(slot);
-        else AddChecksum(slot, record.ChecksumIn(slot));
+        AddChecksum(slot, record);
         slotBytes[(uint)slot % Slot.Count] += BytesOf(record);
         if (Trees.IsOfKeys(slot) && ReservedKeys.IsReserved(record.Key)) Applications.Count(record, 1);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes += record.Value.Length;
         if (Flushed.Exist) Flushed.Count(slot, record, 1);
         if (!record.MayExpire) return;
-        AddDues(slot, record);
+        if (record.HasExpiringFields) AddFieldDues(slot, record);
+        if (record.Expires && !keepsDue) AddDue(slot, record.Due, record.Key);
         if (Cold.IsOn && !IsRehearsing) Cold.Listed.Note(slot, record, exists: true);
     }
 
     /// <summary>Returns the record's large value, if any. It may hold the key, so the caller releases it after the change.</summary>
-    private LargeBytes TakeOut(int slot, BlockRecord record, ReadOnlySpan<byte> key)
+    private LargeBytes TakeOut(int slot, BlockRecord record, ReadOnlySpan<byte> key, bool keepsDue = false)
     {
-        if (IsRehearsing) RehearsedChecksum -= record.LocalChecksumIn(slot);
-        else AddChecksum(slot, UInt128.Zero - record.ChecksumIn(slot));
+        SubtractChecksum(slot, record);
         slotBytes[(uint)slot % Slot.Count] -= BytesOf(record);
         if (IsReserved(slot, key)) Applications.Count(record, -1);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
         if (Flushed.Exist) Flushed.Count(slot, record, -1);
         if (record.Flags == 0) return default;
         if (Cold.IsOn && !IsRehearsing) Cold.Listed.Note(slot, record, exists: false);
-        (ulong pausing, ulong running, ulong date) = FieldDues.Of(record).First;
-        if (pausing != 0) Dues.Remove(DueKeys.HashesOf(slot), pausing, key);
-        if (running != 0) Dues.Remove(DueKeys.HashesOf(slot), running, key);
-        if (date != 0) Dues.Remove(DueKeys.HashesOf(slot), date, key);
-        LargeBytes large = record.IsLarge ? record.Large : default;
-        if (!record.Expires) return large;
-        if (Trees.IsOfItems(slot)) DueFields.Remove(slot, record.Due, key);
-        else Dues.Remove(slot, record.Due, key);
-        if (IsReserved(slot, key)) Reserved.CountExpiry(slot, key, -1);
-        return large;
+        if (record.HasExpiringFields) RemoveFieldDues(slot, record);
+        if (record.Expires && !keepsDue) RemoveDue(slot, record.Due, key);
+        return record.IsLarge ? record.Large : default;
     }
 }

@@ -8,7 +8,8 @@ namespace Gache.Store.Time;
 
 /// <summary>The keys of each slot that expire, the earliest first: for each slot a tree of (time, key). It needs no memory before the first key expires.</summary>
 /// <remarks>
-/// It is derived from the records. The times are those of the slot, so they stay valid when the slot moves.
+/// It is derived from the records, and has the keys in the order of the applied state.
+/// The times are those of the slot, so they stay valid when the slot moves.
 /// Longer keys are only counted here, and found through the <see cref="FirstDues"/> of their own tree. Both kinds come in one order (P5).
 /// </remarks>
 internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
@@ -35,7 +36,7 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
     /// <summary>Returns true if a key or a field has an expiry of this kind.</summary>
     public bool Has(DueKind kind) => counts[(int)kind] > 0;
 
-    public bool AreThereIn(int slot) => (trees is not null && !trees.IsEmpty(slot)) || records.FirstDuesOf(slot).Exist;
+    public bool AreThereIn(int slot) => Trees.IsOfKeys(slot) ? KeyCountOf(slot) > 0 : trees is not null && !trees.IsEmpty(slot);
 
     /// <summary>Finds the key of a slot that expires first.</summary>
     /// <param name="slot">The slot.</param>
@@ -139,7 +140,8 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
         Array.Clear(counts);
     }
 
-    private void Count(int slot, ulong due, int change)
+    /// <summary>Changes only the counts. A rehearsal needs no order of its keys, because only apply deletes expired ones.</summary>
+    public void Count(int slot, ulong due, int change)
     {
         counts[(int)DueKinds.Of(due)] += change;
         if (!Trees.IsOfKeys(slot)) return;

@@ -25,11 +25,18 @@ internal sealed class CostTally(KeyValueStore store)
     public BatchLimits Limits
     {
         get;
-        set => (field, IsOn) = (value, value.Backlog is not null || value.Indexed is not null || store.Applications.HasQuotas);
+        set
+        {
+            (field, IsOn) = (value, value.Backlog is not null || value.Indexed is not null || store.Applications.HasQuotas);
+            MayRefuse = IsOn || value.IsShort;
+        }
     } = BatchLimits.None;
 
     /// <summary>True if the limits need to know of each changed key.</summary>
     public bool IsOn { get; private set; }
+
+    /// <summary>False if every command of one entry passes, whatever its cost.</summary>
+    public bool MayRefuse { get; private set; }
 
     /// <summary>True with <c>--overflow</c> or a quota.</summary>
     public bool HasListedKeys => Limits.Backlog is not null || store.Applications.HasQuotas;

@@ -1,0 +1,61 @@
+using Xunit;
+
+namespace Gache.Commands.Tests;
+
+/// <summary>Commands that share a log entry have the results that they would have alone.</summary>
+public sealed class SharedEntryTests
+{
+    [Theory]
+    [InlineData("HSET h f# #|HSET h f# same|HINCRBY h n #|HPEXPIRE h #000 FIELDS 1 f#")]
+    [InlineData("LPUSH l #|LPUSH l #|RPUSH l e#|LSET l 0 #|RPOP l")]
+    [InlineData("LPUSH l #|LPUSH {l}2 #|LMOVE l {l}2 LEFT LEFT|PEXPIRE l #000")]
+    [InlineData("ZADD z # m#|ZINCRBY z 1 m#|SADD s m#|PEXPIRE z #000|PERSIST z")]
+    [InlineData("INCR k|SET k #|SET k # PX #000|SET k # KEEPTTL|SET k # PXAT 1|SET k# # PX #000|DEL k")]
+    public void Each_command_keeps_its_reply_revision_event_and_refusal(string lines)
+    {
+        using TestKeys alone = new(), shared = new();
+        ToldValues toldAlone = [], toldShared = [];
+        alone.Store.Observe(toldAlone);
+        shared.Store.Observe(toldShared);
+        var dice = new Random(1);
+        string[] patterns = lines.Split('|');
+        for (int i = 0; i < 10; i++) Assert.Equal(alone.Ask($"RPUSH l {i}"), shared.Ask($"RPUSH l {i}"));
+        for (int round = 0; round < 100; round++)
+        {
+            List<(RespArgs Args, bool IsRefused)> commands = [];
+            for (string pattern = ""; commands.Count < 40;)
+            {
+                if (commands.Count == 0 || dice.Next(3) == 0) pattern = patterns[dice.Next(patterns.Length)];
+                string line = string.Concat(pattern.Select(one => one == '#' ? $"{dice.Next(1, 900)}" : $"{one}"));
+                commands.Add((RandomLines.ArgsOf(line.Split(' ')), dice.Next(8) == 0));
+            }
+
+            string[] replies = [.. commands.Where(static one => !one.IsRefused).Select(one => alone.Run(one.Args).Reply)];
+            Assert.Equal(replies, shared.RunInOneEntry(commands));
+            Assert.Equal(toldAlone, toldShared);
+            Assert.Equal(StateOf(alone), StateOf(shared));
+            toldAlone.Clear();
+            toldShared.Clear();
+        }
+
+        alone.Pass(500_000, 500_000);
+        shared.Pass(500_000, 500_000);
+        Assert.Equal(StateOf(alone), StateOf(shared));
+    }
+
+    [Fact]
+    public void Item_that_keeps_its_value_gives_its_key_a_revision_and_is_not_logged()
+    {
+        using var keys = new TestKeys();
+        string value = new('v', 1_000);
+        for (int i = 0; i < 600; i++) keys.Ask("HSET", "h", $"f{i}", value);
+        ulong revision = keys.Store.Revision;
+        keys.Play($"HSET h f1 {value} => :0");
+        Assert.Equal(revision + 1, keys.Store.Revision);
+        Assert.InRange(keys.LoggedBytes, 1, 200);
+        keys.Play($"HEXPIRE h 100 FIELDS 1 f1 => *1 :1 | HSET h f1 {value} => :0 | HTTL h FIELDS 1 f1 => *1 :-1");
+    }
+
+    private static (ulong, UInt128, long, ulong) StateOf(TestKeys keys) =>
+        (keys.Store.Revision, keys.Store.Checksum, keys.Store.ExpiringKeyCount, keys.Store.NextDueMilliseconds);
+}
