@@ -156,8 +156,10 @@ internal sealed class RedisSession : IDisposable
     /// <summary>The keys that WATCH named.</summary>
     public WatchedKeys Watch { get; }
 
-    /// <summary>True if the transaction or its watched keys hold a part of their budget. Any thread may read it.</summary>
-    public bool HoldsTransactionMemory => Queue?.ReservedBytes > 0 || Watch.ReservedBytes > 0;
+    /// <summary>True if the transaction or its watched keys hold much of their budget. Any thread may read it.</summary>
+    /// <remarks>Otherwise one greedy client would disconnect all who watch a few hundred keys, and gain nothing.</remarks>
+    public bool HoldsTransactionMemory =>
+        (Queue?.ReservedBytes ?? 0) + Watch.ReservedBytes is > 0 and var bytes && bytes >= Math.Min(host.Queued.LimitBytes / 64, 1 << 20);
 
     /// <summary>The subscriptions; null if the client has never had any.</summary>
     public Subscriber? Subscriber { get; set; }

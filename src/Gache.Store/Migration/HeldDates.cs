@@ -41,6 +41,12 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
         {
             if (work >= MaxWork || keys.IsRefused) return false;
             BlockRecord record = cursor.Record;
+            if (Databases.ApplicationOf(record.Key) > 0) // no import holds their dates, and the caller must not see their names
+            {
+                cursor.SeekFrom(store.Table.Blocks, slot, ReservedKeys.End);
+                continue;
+            }
+
             (ulong due, bool hasDatedFields) = (record.Due, FieldDues.Of(record).First.Date != 0);
             if ((!Dates.IsHeld(due) && !hasDatedFields) || IsOfRunningImport(record.Key))
             {

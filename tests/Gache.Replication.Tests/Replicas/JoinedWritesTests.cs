@@ -43,7 +43,9 @@ public sealed class JoinedWritesTests
 
         WriteAnswer[] answers = room.Answered(writes);
         Assert.All(answers, static answer => Assert.Null(answer.Refusal));
-        Assert.Equal(Enumerable.Range(1, 20).Select(i => (revision + (ulong)i, i > 10)), answers.Select(one => (one.Revision, one.Existed)));
+        Assert.Equal(
+            Enumerable.Range(1, 20).Select(i => (revision + (ulong)i, i > 10)),
+            answers.Select(static one => (one.Revision, one.Existed)));
     }
 
     private static byte[] Set(string key, int valueBytes) => Command.EncodeSet(Encoding.ASCII.GetBytes(key), new byte[valueBytes]);

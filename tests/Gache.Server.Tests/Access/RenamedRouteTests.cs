@@ -13,7 +13,6 @@ public sealed class RenamedRouteTests
     [InlineData("KEYS", "DELETE /keys?prefix=k")]
     [InlineData("DEL", "DELETE /keys?prefix=k")]
     [InlineData("KEYS", "GET /watch?prefix=k")]
-    [InlineData("MONITOR", "GET /watch?prefix=k")]
     [InlineData("SUBSCRIBE", "GET /watch?key=k")]
     [InlineData("GET", "GET /key/k")]
     [InlineData("HGETALL", "GET /key/hash")]

@@ -84,25 +84,29 @@ public sealed class IdleClientTests
     [Theory]
     [InlineData("SET", "+QUEUED")]
     [InlineData("WATCH", "+OK")]
-    public async Task An_idle_transaction_gives_its_memory_to_another(string command, string reply)
+    public async Task Only_a_large_idle_transaction_gives_its_memory_to_another(string command, string reply)
     {
         await using TestNode node = await TestNode.StartRealAsync();
         using var server = new PipedServer(node);
-        await using PipedClient idle = server.ConnectClosable(), other = server.Connect();
-        await OpenAsync(idle);
+        await using PipedClient idle = server.ConnectClosable(), small = server.ConnectClosable(), other = server.Connect();
+        await OpenAsync(small, keys: 1);
+        await OpenAsync(idle, keys: 60);
         ByteBudget queued = server.Server.Queued;
         queued.Take(queued.LimitBytes - queued.Taken);
 
         await Task.Delay(Hosting.Clients.SlowClients.LongestStandstill * 1.1, TestContext.Current.CancellationToken); // the idle time
-        await OpenAsync(other);
-        Assert.True(idle.IsCutOff);
+        await OpenAsync(other, keys: 1);
+        Assert.Equal((true, false), (idle.IsCutOff, small.IsCutOff));
 
-        async Task OpenAsync(PipedClient client)
+        async Task OpenAsync(PipedClient client, int keys)
         {
             if (command == "SET") await client.SendAsync("MULTI\r\n"u8.ToArray());
             if (command == "SET") Assert.Equal("+OK", await client.ReadAsync());
-            await client.SendAsync(RespClient.Encode(command, $"{{t}}{Value[..20_000]}", "{t}"));
-            Assert.Equal(reply, await client.ReadAsync());
+            for (int i = 0; i < keys; i++)
+            {
+                await client.SendAsync(RespClient.Encode(command, $"{{t}}{i}{Value[..20_000]}", "{t}"));
+                Assert.Equal(reply, await client.ReadAsync());
+            }
         }
     }
 

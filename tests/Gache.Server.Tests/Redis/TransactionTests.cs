@@ -118,7 +118,7 @@ public sealed class TransactionTests
     {
         foreach (Way way in Ways.Where(one => one != Way.TwoShards || removes != "FLUSHALL")) // it would empty only the node's own shard
         {
-            await using RedisNode node = await RedisNode.StartRealAsync(way);
+            await using RedisNode node = await RedisNode.StartRealAsync(way, static usual => usual with { AllowsRedisFlush = true });
             using RespClient client = await node.ConnectAsync(), other = await node.ConnectAsync();
             Assert.Equal("OK", await client.AskLineAsync("WATCH a"));
             await other.AskLineAsync(creates);

@@ -92,6 +92,21 @@ public sealed class ImportHoldTests
         }
     }
 
+    [Fact]
+    public async Task The_release_of_dates_never_stops_at_a_key_of_an_application()
+    {
+        await using ApplicationCluster cluster = await StartAsync("--max-memory", "256MiB");
+        RespClient client = await cluster.LogInAsync(0, "root"), shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", "{}"));
+        for (int part = 0; part < 90; part++) // more than one slice passes
+        {
+            IEnumerable<string> pairs = Enumerable.Range(0, 3_000).SelectMany(i => (string[])[$"{{s}}secret:{part}:{i}", "1"]);
+            Assert.Equal("OK", await shop.AskAsync(["MSET", .. pairs]));
+        }
+
+        Assert.Equal("OK", await shop.AskLineAsync("SET {s}session 1 EX 1000"));
+        Assert.Equal("[:16384 \"\"]", await client.AskAsync("IMPORT", "RELEASE", "0", ""));
+    }
+
     private static async Task EndAsync(RespClient client, string name)
     {
         await client.AskLineAsync($"IMPORT END 0/{name}");

@@ -70,7 +70,7 @@ internal static class RouteCommands
         });
 
     /// <summary>Returns the refusal of a watch on a prefix, which shows the names and values of other clients' writes; else null.</summary>
-    public static Declined? RefusalOfPrefixWatch(this ApiSettings settings) => settings.RefusalOfRenamed(["keys", "scan", "monitor"]);
+    public static Declined? RefusalOfPrefixWatch(this ApiSettings settings) => settings.RefusalOfRenamed(["keys", "scan"]);
 
     /// <summary>Returns the commands of an operation on one key.</summary>
     public static AclCommand[] Of(TxnOperationKind kind, ulong ttlMilliseconds) => kind switch
