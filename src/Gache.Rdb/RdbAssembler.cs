@@ -41,7 +41,7 @@ public sealed class RdbAssembler(Action<ReadOnlySpan<byte>> write)
         write(output.Written);
     }
 
-    /// <summary>Adds a key with a payload of <see cref="RdbPayload.Write"/>. Its expiry is in milliseconds since 1970.</summary>
+    /// <summary>Adds a key with a payload of <see cref="RdbPayload"/>. Its expiry is in milliseconds since 1970.</summary>
     public void AddKey(int database, ReadOnlySpan<byte> name, long? expiresAt, ReadOnlySpan<byte> payload)
     {
         version = Math.Max(version, RdbPayload.VersionOf(payload));

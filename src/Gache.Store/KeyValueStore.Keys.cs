@@ -3,7 +3,6 @@ using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Commands;
 using Gache.Store.Items;
-using Gache.Store.Slots;
 
 namespace Gache.Store;
 

@@ -228,12 +228,19 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMeta? whole = nu
         Segment last = log.Segments.Concat(log.Unused).First(segment => segment.File.Path == log.Cut.File);
         using var reader = new RecordReader(last, WindowBytes);
         long offset = log.Segments.Contains(last) ? log.End.Offset : FirstUnreadable(reader);
-        if (!TornWrite.MayBeAt(last, reader, offset))
+        bool isOnlyHead = offset == log.Cut.Offset && log.Cut.Bytes <= RecordFormat.BatchHeadSize && BeginsBatch(reader, offset);
+        if (!isOnlyHead && !TornWrite.MayBeAt(last, reader, offset))
         {
             throw new LogDamagedException(last.File.Path, offset,
                 "the record at this offset has a wrong checksum. It was written completely, so it may have been acknowledged");
         }
     }
+
+    /// <summary>Returns true if an unreadable record is a batch head: by its type, or because the log was closed before it.</summary>
+    private static bool BeginsBatch(RecordReader reader, long offset) =>
+        RecordBody.TypeOf(reader.Bytes(offset, RecordFormat.HeadSize)) is RecordType.BatchHead or RecordType.ClosingRecord
+        || (reader.TryRead(offset - RecordFormat.BatchHeadSize, out ReadOnlySpan<byte> before)
+            && RecordBody.TypeOf(before) == RecordType.ClosingRecord);
 
     private static long FirstUnreadable(RecordReader reader)
     {

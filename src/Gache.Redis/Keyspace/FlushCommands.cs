@@ -57,6 +57,10 @@ internal static class FlushCommands
         if (flush is null) return (null, error);
         if (flush.Wanted.Slots.Count == 0) return (null, ShardFlushCommand.SpansShards);
 
+        // A node that replays its log, or that joins, still has an earlier level than its shard.
+        bool isBehind = flush.Own.Status is { HasCaughtUp: false, FeatureLevel: < FeatureGates.FlushInTransaction };
+        if (isBehind && session.Host.Router.Cluster is not { RoutesOnly: true }) return (null, RedisErrors.Starting);
+
         // A node that only routes has no level of its own. Its flush covers all slots, so only the shard of any one can take it.
         uint? level = session.Host.Router.Cluster is { RoutesOnly: true, Map: var map }
             ? map.LeaderOf(map.OwnerOf(0).Shard)?.FeatureLevel

@@ -40,7 +40,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     private volatile HistoryChunks chunks;
     private volatile Coverage coverage;
     private volatile FlushSpan[] flushes = []; // in their order
-    private bool hasOpenFlush;
+    private long? flushesOpenSince; // the end of the history when the first of the open flushes began
     private long maxBytes;
     private long memoryBytes;
     private HistoryId id;
@@ -168,7 +168,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         if (Array.Exists(flushes, one => one.IsOpen && one.Database == database)) return;
         BeginChange();
         flushes = [.. flushes.Where(one => one.Last > trimmed), new FlushSpan(database, wholeTop)];
-        hasOpenFlush = true;
+        flushesOpenSince ??= end;
         EndChange();
     }
 
@@ -177,7 +177,9 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     {
         BeginChange();
         EndEntry();
-        if (hasOpenFlush) CloseFlushes(store.HasFlushedKeysIn);
+
+        // The deletions of a huge flush would displace the place at which its watchers wait.
+        if (flushesOpenSince is { } since) CloseFlushes(end - since < bound / 2 ? store.HasFlushedKeysIn : static _ => false);
         EndChange();
     }
 
@@ -217,7 +219,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
             (top, end) = (store.Revision, 0);
             EndEntry();
             Drop(list.Count);
-            (current, hasOpenFlush) = (null, false);
+            (current, flushesOpenSince) = (null, null);
             flushes = [];
             Publish();
             coverage = loaded;
@@ -296,7 +298,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     {
         if (!Array.Exists(flushes, Ends)) return;
         flushes = Array.ConvertAll(flushes, one => Ends(one) ? one with { Last = wholeTop } : one);
-        hasOpenFlush = Array.Exists(flushes, static one => one.IsOpen);
+        if (!Array.Exists(flushes, static one => one.IsOpen)) flushesOpenSince = null;
 
         bool Ends(FlushSpan one) => one.IsOpen && !staysOpen(one.Database);
     }

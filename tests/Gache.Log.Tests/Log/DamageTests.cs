@@ -74,7 +74,7 @@ public sealed class DamageTests
     }
 
     [Fact]
-    public void A_flipped_bit_in_or_behind_the_closing_record_does_no_harm()
+    public void Wrong_bytes_in_or_behind_the_closing_record_do_no_harm()
     {
         for (int at = 0; at < 3 * RecordFormat.BatchHeadSize; at++)
         {
@@ -82,6 +82,8 @@ public sealed class DamageTests
             LogPosition end = Append(test, 1);
             test.Log.CloseCleanly();
             test.Files.Corrupt(TestLog.PathOf(1), end.Offset + at, 4);
+            if (at % RecordFormat.BatchHeadSize is >= 8 and < 31) test.Files.Corrupt(TestLog.PathOf(1), end.Offset + at + 1, 1);
+            if (at is >= 40 and < 63) test.Files.Corrupt(TestLog.PathOf(1), end.Offset + RecordFormat.BatchHeadSize, 1);
             test.Open();
             test.WriteAndSync(entries: [TestLog.Entry(2)]);
             test.Reopen();

@@ -627,6 +627,32 @@ public sealed class ChangeHistoryTests : IDisposable
         Assert.InRange(shard.History.End, 1, 1_500); // the packed values have 3,336 bytes
     }
 
+    [Fact]
+    public void A_flush_that_is_larger_than_the_history_is_read_in_parts()
+    {
+        Shard shard = NewShard();
+        shard.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
+        for (int i = 0; i < 20_000; i++) shard.Set($"{i:D100}", "v");
+        ulong after = shard.Store.Revision;
+        var keys = new Store.Effects.Rehearsal(shard.Store, 64 << 10) { IsLong = true, FlushedAtOnce = 200 };
+        keys.Begin(default);
+        keys.BeginCommand(0, null);
+        keys.Flush(new(0, 0, SlotSet.All), out _, out _);
+        keys.EndCommand(out _);
+        shard.Apply(Assert.Single(keys.End()));
+
+        int deleted = 0;
+        while (shard.Store.HasFlushedKeysIn(0))
+        {
+            shard.Apply(Command.EncodeTime(1, false));
+            HistoryAnswer answer = HistoryReader.Read(shard.History, Everything, [new(0, Slot.Count - 1, 1, after)], 4 << 20);
+            for (ReadOnlyMemory<byte> rest = answer.Changes; WatchedChange.TryTake(ref rest, out _);) deleted++;
+            after = answer.Pieces[0].RevisionAfter;
+        }
+
+        Assert.Equal(20_000, deleted);
+    }
+
     private Shard NewShard(long maxBytes = 1 << 20, SlotSet? owned = null, long memoryBytes = long.MaxValue, Stores stores = Stores.None)
     {
         var shard = new Shard(maxBytes, memoryBytes, stores);

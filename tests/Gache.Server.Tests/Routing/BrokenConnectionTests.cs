@@ -36,7 +36,8 @@ public sealed class BrokenConnectionTests : ICalls
     [Fact]
     public async Task A_question_without_a_reply_does_not_outlast_the_deadline_of_its_client()
     {
-        using CancellationTokenSource deadline = endsAtQuestion = new();
+        using var deadline = new CancellationTokenSource();
+        endsAtQuestion = deadline;
         Assert.Equal(ReceiptKind.Unknown, await WriteAsync(seemsDead: true, callTimeout: TimeSpan.FromMinutes(1)));
     }
 

@@ -104,7 +104,7 @@ public sealed class ImportHoldTests
         }
 
         Assert.Equal("OK", await shop.AskLineAsync("SET {s}session 1 EX 1000"));
-        Assert.Equal("[:16384 \"\"]", await client.AskAsync("IMPORT", "RELEASE", "0", ""));
+        Assert.Equal("[:8192 \"\"]", await client.AskAsync("IMPORT", "RELEASE", "0", "")); // the end of the first shard
     }
 
     private static async Task EndAsync(RespClient client, string name)

@@ -15,7 +15,7 @@ internal sealed class Claims(RedisWorld redis, SeededRandom random) : IRedisWork
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
     {
-        if (!redis.World.Shards.All(static shard => shard.Leader?.Run?.Store.FeatureLevel >= FeatureGates.WatchesMissingKeys)) return;
+        if (!redis.World.Shards.All(static shard => shard.Leader?.Run?.Store?.FeatureLevel >= FeatureGates.WatchesMissingKeys)) return;
         if (await connection.WatchAsync(Marker).ConfigureAwait(false)
             && (await connection.SendAsync($"GET {Jobs}").ConfigureAwait(false))[0] is { IsExecuted: true, Number: var seen })
         {
