@@ -75,7 +75,7 @@ public sealed partial class ManualTests
     [InlineData("README.zh.md")]
     public void The_readmes_rates_and_versions_are_the_measured_ones(string readme)
     {
-        AssertHas(readme, $" {Cell("gache, `lease`, at the leader", 2)} ");
+        AssertHas(readme, $" {Cell("gache, `follower-lease`, at the local node", 2)} ");
         AssertHas(readme, $" {Cell("gache, `quorum`, at the leader", 2)} ");
         AssertHas(readme, Measured(@"(?m)^\| (Valkey [\d.]+) \|"));
         AssertHas(readme, $" {Cell(@"POST \| 64 \| gache3", 1)} ");
