@@ -42,6 +42,7 @@ internal sealed class RedisSession : IDisposable
     private readonly RedisLogin login;
     private CommandRun? run; // only while commands on keys run
     private ClientTracking? tracking;
+    private IDisposable? publishersHold;
     private Script? foundScript; // for the next command; the cache may have no memory for it
 
     /// <summary>Creates the session of a client at the address <paramref name="remote"/>.</summary>
@@ -97,6 +98,9 @@ internal sealed class RedisSession : IDisposable
 
     /// <summary>The number of further arrived commands that the running one has executed and answered with its own reply.</summary>
     public int Joined { get; set; }
+
+    /// <summary>The number of arrived commands, from the next one on, whose earlier messages were sent already.</summary>
+    public int CaughtUpCommands { get; set; }
 
     /// <summary>The deadline of the running commands.</summary>
     public SessionDeadline Deadline { get; }
@@ -249,6 +253,7 @@ internal sealed class RedisSession : IDisposable
     public void End(RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)
     {
         Next++;
+        if (CaughtUpCommands > 0) CaughtUpCommands--;
         IsStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
         if (outcome.Error?.Kind == ErrorKind.NoReplyMemory) host.FreeReplyMemory(); // so that the client's next try succeeds
         if (outcome.Error is not null && login.HasLostUser) IsEnding = true;
@@ -419,6 +424,20 @@ internal sealed class RedisSession : IDisposable
         }
     }
 
+    /// <summary>Holds the node's publishers up for a moment, while this client ends subscriptions. It may begin others next.</summary>
+    public void HoldPublishers()
+    {
+        ReleasePublishers();
+        publishersHold = host.Channels.Pending.Begin(getsEvents: false);
+    }
+
+    /// <summary>Ends <see cref="HoldPublishers"/>. Call it when the client has sent no further command.</summary>
+    public void ReleasePublishers()
+    {
+        publishersHold?.Dispose();
+        publishersHold = null;
+    }
+
     /// <summary>Forgets the transaction, and the watched keys.</summary>
     public void EndTransaction()
     {
@@ -468,6 +487,7 @@ internal sealed class RedisSession : IDisposable
         run?.Dispose(); // the connection has ended in the middle
         EndTransaction();
         EndSubscriptions();
+        ReleasePublishers();
         Usage?.CountConnection(-1);
         Usage = null;
         login.EndLoan();

@@ -26,6 +26,7 @@ internal sealed class ShardFeed(ShardId shard, WatchesOptions options, TickClock
 {
     private readonly Lock gate = new();
     private readonly HashSet<Watcher> found = []; // reused by each `Tell`
+    private readonly HashSet<ShardSchedule> expecting = []; // the next news wakes them, whichever keys it names
     private HistoryId id;
     private long offset;
     private ulong top; // the latest revision that watchers know of
@@ -60,6 +61,7 @@ internal sealed class ShardFeed(ShardId shard, WatchesOptions options, TickClock
         {
             if (--attached > 0) return;
             (isActive, asked, local) = (false, 0, null);
+            expecting.Clear();
             Volatile.Write(ref heardAt, long.MaxValue);
         }
     }
@@ -84,6 +86,16 @@ internal sealed class ShardFeed(ShardId shard, WatchesOptions options, TickClock
     public void BringForward(ShardSchedule watcher, bool wakes)
     {
         lock (gate) watcher.Skip(this, top, wakes);
+    }
+
+    /// <summary>Wakes a resting watcher once when the shard has passed a revision, even if no change concerns the watcher.</summary>
+    public void WakeAfter(ShardSchedule watcher, ulong revision)
+    {
+        lock (gate)
+        {
+            if (top > revision) watcher.Skip(this, top, wakes: true);
+            else expecting.Add(watcher);
+        }
     }
 
     /// <summary>Wakes the watchers after the replica at this node has applied changes.</summary>
@@ -193,6 +205,12 @@ internal sealed class ShardFeed(ShardId shard, WatchesOptions options, TickClock
         }
 
         foreach (Watcher watcher in found) watcher.Schedule.Skip(this, top, wakes: true);
+        if (news.Top > top)
+        {
+            foreach (ShardSchedule watcher in expecting) watcher.Skip(this, top, wakes: true);
+            expecting.Clear();
+        }
+
         (id, offset, top) = (news.Id, news.Offset, news.Top);
         Volatile.Write(ref aged, news.Aged);
     }

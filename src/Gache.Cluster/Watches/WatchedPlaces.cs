@@ -47,17 +47,18 @@ internal sealed class WatchedPlaces(IEnumerable<ShardPlace> places)
     public ShardId ShardOf(int slot) => runs.Find(run => run.Place.Last >= slot).Shard;
 
     /// <summary>Returns true if each slot was read up to its goal. The goals have the same slots, in order.</summary>
-    public bool HaveReached(SlotPlace[] goals)
+    public bool HaveReached(SlotPlace[] goals) => !ShardsBehind(goals).Any();
+
+    /// <summary>Returns the shard of each place that is before its goal. It is none for a place that is searched for.</summary>
+    public IEnumerable<ShardId> ShardsBehind(SlotPlace[] goals)
     {
         for (int run = 0, next = 0; run < runs.Count && next < goals.Length;)
         {
             (SlotPlace place, SlotPlace goal) = (runs[run].Place, goals[next]);
-            if ((place.Epoch, place.Revision).CompareTo((goal.Epoch, goal.Revision)) < 0) return false;
+            if ((place.Epoch, place.Revision).CompareTo((goal.Epoch, goal.Revision)) < 0) yield return runs[run].Shard;
             if (place.Last <= goal.Last) run++;
             if (goal.Last <= place.Last) next++;
         }
-
-        return true;
     }
 
     /// <summary>Returns the places without a shard, and those of one shard if it is not none.</summary>

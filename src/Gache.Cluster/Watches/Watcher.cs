@@ -21,6 +21,7 @@ public sealed class Watcher : IDisposable
     private IWatchSink? sink;
     private InitialValues? initial; // null once the watch is ready
     private int? openSlot; // a slot of the entry that the client has only in part
+    private Goal? goal;
     private bool isSignalled;
     private bool isProgressDue;
     private bool isGone;
@@ -73,9 +74,26 @@ public sealed class Watcher : IDisposable
         finally
         {
             lock (gate) isGone = true;
+            EndGoal(isReached: false);
             Dispose();
             await backlog.EndAsync().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Waits until the sink has taken all changes up to some places. Only one caller may wait at a time.</summary>
+    /// <param name="goals">A result of <see cref="NodeWatches.FindPlacesAsync"/> for the filter of this watch.</param>
+    /// <returns>False if the watch has ended first.</returns>
+    public Task<bool> ReachAsync(SlotPlace[] goals)
+    {
+        var next = new Goal(goals);
+        lock (gate)
+        {
+            if (isGone) return Task.FromResult(false);
+            goal = next;
+        }
+
+        Signal();
+        return next.Reached.Task;
     }
 
     /// <summary>Ends the watch because its client has gone. Any thread may call this.</summary>
@@ -186,6 +204,7 @@ public sealed class Watcher : IDisposable
                 (end, tellsProgress, isProgressDue) = (closing, isProgressDue, false);
             }
 
+            if (!isBusy && Volatile.Read(ref goal) is { } awaited) Pursue(awaited);
             if (isBusy)
             {
                 await (end is null && ChooseAhead() is { } ahead ? ReadAsync(ahead) : WaitAsync(wantsTicks: false)).ConfigureAwait(false);
@@ -208,6 +227,32 @@ public sealed class Watcher : IDisposable
             else if (initial is { IsListed: false }) await SendPageAsync(initial).ConfigureAwait(false);
             else await WaitAsync().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Ends the wait for a goal that is reached. Otherwise it wakes the shards that are behind.</summary>
+    private void Pursue(Goal awaited)
+    {
+        Schedule.BringForward(places);
+        ShardId[] behind = [.. places.ShardsBehind(awaited.Places).Distinct()];
+        if (behind.Length == 0)
+        {
+            EndGoal(isReached: true);
+            return;
+        }
+
+        // The news of a busy shard at another node comes only a few times in a tick. A read is faster.
+        (bool reads, awaited.ReadAt) = (awaited.ReadAt != owner.Clock.Now, owner.Clock.Now);
+        Volatile.Write(ref wantsTick, 1);
+        foreach (ShardId shard in behind.Where(static shard => !shard.IsNone))
+        {
+            if (reads) owner.FeedOf(shard).BringForward(Schedule, wakes: true);
+            else owner.FeedOf(shard).WakeAfter(Schedule, places.EarliestOf(shard));
+        }
+    }
+
+    private void EndGoal(bool isReached)
+    {
+        if (Interlocked.Exchange(ref goal, null) is { } ended) owner.Options.Run(() => ended.Reached.SetResult(isReached));
     }
 
     /// <summary>Chooses a shard to read while the client is behind, and reserves memory. Returns null if the watch must wait.</summary>
@@ -433,5 +478,14 @@ public sealed class Watcher : IDisposable
         }
 
         if (woken is not null) owner.Options.Run(woken.SetResult);
+    }
+
+    /// <summary>The places that a caller of <see cref="ReachAsync"/> waits for.</summary>
+    private sealed record Goal(SlotPlace[] Places)
+    {
+        public TaskCompletionSource<bool> Reached { get; } = new();
+
+        /// <summary>The tick at which the shards that are behind were last woken.</summary>
+        public long? ReadAt { get; set; }
     }
 }

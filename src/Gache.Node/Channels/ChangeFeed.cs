@@ -50,6 +50,9 @@ internal sealed class ChangeFeed : IWatchSink
         return begun is null ? WatchEnd.Unheard : await begun.RunAsync(this).ConfigureAwait(false);
     }
 
+    /// <inheritdoc cref="Watcher.ReachAsync"/>
+    public Task<bool> ReachAsync(SlotPlace[] goals) => Volatile.Read(ref watcher)?.ReachAsync(goals) ?? Task.FromResult(false);
+
     /// <summary>Ends the watch, because no subscriber needs it.</summary>
     public void Stop()
     {

@@ -38,6 +38,7 @@ internal sealed partial class ChannelHub
     private readonly ByteBudget messageBytes;
     private readonly MessageQueues queues;
     private readonly SlotSubscriptions ofSlots;
+    private readonly CatchUpRounds rounds;
     private readonly OwnSubscribers? reports;
     private ChangeFeed? feed; // runs while it has users
     private int feedUsers; // subscriptions, and starts that are not disposed
@@ -61,6 +62,10 @@ internal sealed partial class ChannelHub
         messageBytes = memory.Part(MemoryBudgets.Messages);
         queues = new MessageQueues(messageBytes, router.Time);
         ofSlots = new SlotSubscriptions(router, EndMoved);
+        rounds = new CatchUpRounds(
+            router,
+            () => Volatile.Read(ref feed) is { } running ? FindPlacesAsync(running, default) : Task.FromResult<SlotPlace[]?>(null),
+            places => Volatile.Read(ref feed)?.ReachAsync(places) ?? Task.FromResult(false));
         Pending = new PendingSubscriptions(router.Time);
     }
 
@@ -137,6 +142,10 @@ internal sealed partial class ChannelHub
 
     /// <summary>Completes when the leaders count the present subscriptions, and no ended ones.</summary>
     public Task ReportAsync() => reports?.ReportAsync() ?? Task.CompletedTask;
+
+    /// <summary>Completes when all messages that were acknowledged before this call are queued, or soon if a shard is silent.</summary>
+    /// <remarks>The caller must have a subscription, so that the feed runs.</remarks>
+    public Task CatchUpAsync() => IsLocal ? Task.CompletedTask : rounds.JoinAsync();
 
     /// <summary>Returns the topics that a client has subscribed to.</summary>
     public byte[][] TopicsOf(Subscriber subscriber)

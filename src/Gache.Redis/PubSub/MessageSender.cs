@@ -30,6 +30,21 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
         }
     }
 
+    /// <summary>Sends all messages that were acknowledged before this call. Call it only between replies.</summary>
+    public async ValueTask SendAcknowledgedAsync()
+    {
+        (bool wasMuted, reply.IsMuted) = (reply.IsMuted, false); // CLIENT REPLY is only about replies
+        await SendUntilAsync(CatchUpAsync()).ConfigureAwait(false);
+        await SendWaitingAsync(session.Subscriber!).ConfigureAwait(false); // the last ones may have come during a flush
+        reply.IsMuted = wasMuted;
+
+        async Task<bool> CatchUpAsync()
+        {
+            await session.Host.Channels.CatchUpAsync().ConfigureAwait(false);
+            return true;
+        }
+    }
+
     /// <summary>Sends the messages that wait now. Returns true if more have come meanwhile.</summary>
     private async ValueTask<bool> SendWaitingAsync(Subscriber subscriber)
     {

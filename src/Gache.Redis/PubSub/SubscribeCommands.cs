@@ -46,6 +46,21 @@ internal static class SubscribeCommands
         return mayChange ? pending.BeforeWrite : Task.CompletedTask;
     }
 
+    /// <summary>Returns true if the next command must not overtake messages: PING, and all commands that end subscriptions.</summary>
+    public static bool MustCatchUp(RedisSession session, RedisCommand command) =>
+        session is { Subscriber.Count: > 0, CaughtUpCommands: 0, Queue: null } && command.Has(CommandTraits.ForSubscribers)
+        && !(command.IsSubscription && MeaningOf(command).Subscribes);
+
+    /// <summary>Sends the messages that must precede the next reply. The following commands of a subscriber share this wait.</summary>
+    public static ValueTask CatchUpAsync(RedisSession session, RedisCommand command)
+    {
+        if (!command.Has(CommandTraits.HealthCheck)) session.HoldPublishers();
+        int end = session.Next + 1;
+        while (end < session.Arrived.Count && session.RowAt(end)?.Has(CommandTraits.ForSubscribers) is true) end++;
+        session.CaughtUpCommands = end - session.Next;
+        return new MessageSender(session, session.Reply, session.Connection.FlushAsync).SendAcknowledgedAsync();
+    }
+
     /// <summary>Returns true for a command that may publish, or count subscribers.</summary>
     private static bool UsesChannels(CommandRow row) =>
         row.Script != ScriptArgument.None || row is { Group: CommandGroup.Channels, Run: not null };
@@ -133,6 +148,7 @@ internal static class SubscribeCommands
         (TopicKind kind, bool subscribes) = MeaningOf(command);
         if (!subscribes)
         {
+            if (at >= session.Next + session.CaughtUpCommands && session.Subscriber?.Count > 0) return false;
             Unsubscribe(session, args, kind, reply);
             return true;
         }

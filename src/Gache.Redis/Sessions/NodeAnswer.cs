@@ -4,6 +4,7 @@ using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Redis.Acl;
+using Gache.Redis.PubSub;
 using Gache.Replication.Node;
 
 namespace Gache.Redis.Sessions;
@@ -25,6 +26,12 @@ internal static class NodeAnswer
         {
             await AwaitRightsAsync(session, rights).ConfigureAwait(false);
             if (session.IsEnding) return; // the client connects again, and repeats the command
+        }
+
+        if (SubscribeCommands.MustCatchUp(session, command))
+        {
+            await SubscribeCommands.CatchUpAsync(session, command).ConfigureAwait(false);
+            if (session.IsEnding) return;
         }
 
         RespWriter reply = session.Reply;

@@ -380,6 +380,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private ValueTask<ReadResult> ReadAsync()
     {
         ValueTask<ReadResult> read = sender is null ? input.ReadAsync() : sender.WaitAsync(input.ReadAsync(), kept.Length);
+        if (!read.IsCompleted) session.ReleasePublishers();
         return read.IsCompleted || !session.HoldsTransactionMemory ? read : ReadInTransactionAsync(read);
     }
 

@@ -107,6 +107,29 @@ public sealed class WatchesTests
         Assert.NotNull(shard.Result(places));
     }
 
+    [Theory]
+    [InlineData("a")]
+    [InlineData("other")]
+    public void A_watch_reaches_the_leaders_place_as_soon_as_its_replica_has_applied_it(string key)
+    {
+        WatchingNode follower = shard.Add(), leader = shard.Add();
+        leader.Leads = true;
+        shard.Tell();
+        Watcher watcher = follower.Begin(cursor: null, prefix: "a").Watcher!;
+        var listener = new Listener { Watcher = watcher };
+        listener.End = watcher.RunAsync(listener);
+        shard.Write(key, "1", leader);
+        SlotPlace[] places = shard.Result(leader.Watches.FindPlacesAsync(watcher.Filter, CancellationToken.None))!;
+
+        Task<bool> reached = watcher.ReachAsync(places);
+        shard.Pass(2 * ClusterTimes.Tick);
+        Assert.False(reached.IsCompleted);
+
+        shard.Write(key, "1", follower);
+        Assert.True(reached.IsCompleted && shard.Result(reached));
+        Assert.Equal(key == "a" ? 1 : 0, listener.Told.Count);
+    }
+
     [Fact]
     public void A_watch_does_not_wait_for_a_local_replica_that_has_stopped_following()
     {

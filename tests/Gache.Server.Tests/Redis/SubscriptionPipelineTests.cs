@@ -1,6 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.EndToEnd.Harness;
 using Gache.Lifecycle;
+using Gache.Log;
 using Gache.Node.Channels;
 using Gache.Node.Wiring;
 using Gache.Primitives;
@@ -55,6 +56,50 @@ public sealed class SubscriptionPipelineTests
         await subscriber.AskLinesAsync([.. Enumerable.Range(0, Count).Select(static i => i % 2 == 0 ? $"SUBSCRIBE c{i}" : "UNSUBSCRIBE")]);
 
         Assert.InRange(nodes.Rounds, 1, MostRounds);
+    }
+
+    [Theory]
+    [InlineData("", "UNSUBSCRIBE c")]
+    [InlineData("P", "PUNSUBSCRIBE")]
+    [InlineData("S", "SUNSUBSCRIBE c")]
+    [InlineData("", "PING")]
+    [InlineData("", "RESET")]
+    [InlineData("", "QUIT")]
+    [InlineData("", "SUBSCRIBE c", "UNSUBSCRIBE c")]
+    public async Task No_reply_overtakes_an_acknowledged_message(string letter, params string[] lines)
+    {
+        await using Nodes nodes = await Nodes.StartAsync(new HeldTime());
+        using RespClient subscriber = await RespClient.OpenAsync(nodes.Follower.EndPoint);
+        using RespClient publisher = await RespClient.OpenAsync(nodes.Leader.EndPoint);
+        await subscriber.AskAsync($"{letter}SUBSCRIBE", "c");
+        nodes.HoldWatches();
+        Assert.Equal(":1", await publisher.AskAsync(letter == "S" ? "SPUBLISH" : "PUBLISH", "c", "m"));
+
+        int rounds = nodes.Rounds;
+        await subscriber.SendAllAsync([.. lines.Select(static line => RespClient.Encode(line.Split(' ')))]);
+        Task<string[]> reading = ReadAsync(subscriber, lines.Length);
+        while (nodes.Rounds == rounds && !reading.IsCompleted) await Task.Yield();
+        nodes.ReleaseWatches();
+
+        Assert.Contains(await reading, static one => one.EndsWith("\"c\" \"m\"]", StringComparison.Ordinal));
+        Assert.DoesNotContain("message", await subscriber.ReadAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Subscribers_share_one_round_and_get_their_replies_although_the_shard_is_silent()
+    {
+        await using Nodes nodes = await Nodes.StartAsync();
+        RespClient[] subscribers = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => RespClient.OpenAsync(nodes.Follower.EndPoint)));
+        foreach (RespClient one in subscribers) await one.AskAsync("SUBSCRIBE", "c");
+        nodes.HoldWatches();
+        int rounds = nodes.Rounds;
+
+        string[][] replies = await Task.WhenAll(subscribers.Select(static one => one.AskLinesAsync("PING", "PING")));
+
+        Assert.All(replies.SelectMany(static two => two), static reply => Assert.Contains("pong", reply, StringComparison.Ordinal));
+        Assert.InRange(nodes.Rounds - rounds, 0, 1);
+        nodes.ReleaseWatches();
+        foreach (RespClient one in subscribers) one.Dispose();
     }
 
     [Fact]
@@ -150,25 +195,33 @@ public sealed class SubscriptionPipelineTests
         Assert.Equal([":0", "OK"], await publisher.AskLinesAsync("PUBLISH c m", "SET k v"));
     }
 
-    /// <summary>The system's clock, except that a publisher's wait and a report have no time limit.</summary>
+    private static async Task<string[]> ReadAsync(RespClient client, int count)
+    {
+        string[] read = new string[count];
+        for (int i = 0; i < count; i++) read[i] = await client.ReadAsync();
+        return read;
+    }
+
+    /// <summary>The system's clock, except that a publisher's wait, a wait for messages and a report have no time limit.</summary>
     private sealed class HeldTime : TimeProvider
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, dueTime.TotalMilliseconds is 20 or 1_000 ? Timeout.InfiniteTimeSpan : dueTime, period);
+            base.CreateTimer(callback, state, dueTime.TotalMilliseconds is 20 or 500 or 1_000 ? Timeout.InfiniteTimeSpan : dueTime, period);
     }
 
     /// <summary>A leader, and a follower that reads the leader's history and reports its subscribers there.</summary>
-    private sealed class Nodes : ICalls, IAsyncDisposable
+    private sealed class Nodes : ICalls, INodeThreads, IAsyncDisposable
     {
         private readonly LoneWatches watches;
         private readonly RemoteSubscribers counts;
         private readonly LeaderCalls commands;
+        private volatile TaskCompletionSource? held;
         private int rounds;
 
         private Nodes(RealShard shard, TestNode leader, TestNode follower)
         {
             (Leader, Follower) = (leader, follower);
-            watches = new LoneWatches(shard.Node, this, watchBytes: 1 << 20, SystemThreads.Instance);
+            watches = new LoneWatches(shard.Node, this, watchBytes: 1 << 20, threads: this);
             var budget = new SubscriptionBudget(new ByteBudget(long.MaxValue));
             counts = new RemoteSubscribers(TestNode.LoneRouter, leader.Host.Parts.Commands.Subscribers, budget);
             commands = LeaderCalls.Follow(follower, leader.Served, leaderParts: leader.Host.Parts.Commands);
@@ -191,12 +244,29 @@ public sealed class SubscriptionPipelineTests
         /// <summary>The follower's reports reach the leader only after this task.</summary>
         public Task ReportsWaitFor { get; set; } = Task.CompletedTask;
 
+        public TaskScheduler Scheduler => TaskScheduler.Default;
+
         public static async Task<Nodes> StartAsync(TimeProvider? time = null)
         {
             RealShard shard = await RealShard.StartAsync();
             TestNode follower = await TestNode.StartAsync(settings => settings with { Time = time ?? settings.Time });
             return new Nodes(shard, await TestNode.StartAsync(RealShard.WithLongTimeout(null), real: shard), follower);
         }
+
+        /// <summary>Stops all work of the watches, so that the follower gets neither messages nor the leader's places.</summary>
+        public void HoldWatches() => held = new TaskCompletionSource();
+
+        public void ReleaseWatches() => held!.SetResult();
+
+        public void Run(Action work) => _ = (held?.Task ?? Task.CompletedTask).ContinueWith(_ => work(), Scheduler);
+
+        public void RunLong(Action work) => Run(work);
+
+        public IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry) =>
+            SystemThreads.Instance.StartClusterTicks(name, tick, quiet, out hurry);
+
+        public IMemberThreads CreateForMember(FolderIdentity who, ReplicaStart start, ShardNodeOptions options) =>
+            throw new NotSupportedException();
 
         public void Call(
             string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)

@@ -87,16 +87,19 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
         }));
     }
 
-    private void Leave(Listener listener)
+    private void Leave(Listener listener) => redis.Launch(async () =>
     {
+        TimeSpan began = redis.Now;
+        int[] owed = [.. Enumerable.Range(0, published.Count).Where(i => IsOwed(listener, i))];
+        await listener.Node.Host.Channels.CatchUpAsync().ConfigureAwait(false);
         Receive(listener);
+        if (listener.IsConnected && redis.Now - began < Subscriptions.NoTimeout && owed.Except(listener.Got).ToArray() is [int missed, ..])
+            Fail(listener, missed, "a subscriber left without an acknowledged message");
+
         listener.HasLeft = true;
-        redis.Launch(() =>
-        {
-            listener.Node.Host.Channels.Unsubscribe(listener.Subscriber);
-            return listener.Node.Host.Channels.ReportAsync();
-        });
-    }
+        listener.Node.Host.Channels.Unsubscribe(listener.Subscriber);
+        await listener.Node.Host.Channels.ReportAsync().ConfigureAwait(false);
+    });
 
     private void Receive(Listener listener)
     {

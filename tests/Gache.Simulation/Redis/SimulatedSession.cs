@@ -49,6 +49,9 @@ internal sealed class SimulatedSession : IClientConnection
     /// <summary>Returns how long the client takes to read the next replies; null if it reads at once.</summary>
     public Func<TimeSpan>? NextReadPause { get; set; }
 
+    /// <summary>Takes the messages that come with the replies of a pipeline; null if none may come.</summary>
+    public Action<RedisReply>? Receive { get; set; }
+
     /// <summary>The most bytes of replies that the session has written without a wait for the client.</summary>
     public long MostUnflushedBytes { get; private set; }
 
@@ -99,6 +102,8 @@ internal sealed class SimulatedSession : IClientConnection
 
         List<RedisReply> all = [];
         for (ReadOnlySpan<byte> rest = written.WrittenSpan; !rest.IsEmpty;) all.Add(RedisReply.Of(Replies.Take(ref rest)));
+        if (Receive is { } receive) all.FindAll(IsMessage).ForEach(receive);
+        if (Receive is not null) all.RemoveAll(IsMessage);
         List<RedisReply> replies = all.FindAll(static one => !one.IsPush);
         if (HasLeft)
         {
@@ -203,6 +208,9 @@ internal sealed class SimulatedSession : IClientConnection
     Task IClientConnection.ReceiveUntilAsync(Task blocked) => blocked;
 
     bool IClientConnection.Poll(long lateIfStartedBy, long stalledIfWaitingSince) => session.Deadline.Poll(lateIfStartedBy);
+
+    private static bool IsMessage(RedisReply reply) =>
+        reply.Wire[0] == '*' && reply.Items() is [{ Text: "message" or "pmessage" or "smessage" }, ..];
 
     private int Missing(List<RedisReply> replies) => session.Arrived.Count - replies.Count;
 }

@@ -2,13 +2,18 @@ namespace Gache.Simulation.Redis;
 
 /// <summary>
 /// A client subscribes by a pipeline of commands, and may read slowly. A client at any node then publishes. Unless the subscriber is
-/// disconnected, its connection gets each acknowledged message once and in order, and no refused one.
+/// disconnected, its connection gets each acknowledged message once and in order, and no refused one. Some subscribers read only when
+/// they unsubscribe or ping. The messages must come before that reply.
 /// </summary>
 internal sealed class Subscriptions(RedisWorld redis, SeededRandom random) : IRedisWorkload
 {
     private const int MaxListeners = 8;
     private const int MaxMessages = 4;
     private const int MaxLastChecks = 60;
+
+    /// <summary>A wait for messages that is shorter than this has not timed out.</summary>
+    public static readonly TimeSpan NoTimeout = TimeSpan.FromMilliseconds(50);
+
     private static readonly TimeSpan MaxReadPause = TimeSpan.FromMilliseconds(50);
 
     private readonly List<Listener> listeners = [];
@@ -28,7 +33,8 @@ internal sealed class Subscriptions(RedisWorld redis, SeededRandom random) : IRe
         string[] lines = random.Chance(0.5) ? [subscribe] : [$"SUBSCRIBE {channel}-other", subscribe];
         RedisReply[] replies = await subscriber.SendAsync(lines).ConfigureAwait(false);
         var listener = new Listener(subscriber, channel);
-        subscriber.Listen(listener.Received.Add, random.Chance(0.5) ? () => random.Between(TimeSpan.Zero, MaxReadPause) : null);
+        bool asks = random.Chance(0.5);
+        if (!asks) Listen(listener);
         listeners.Add(listener);
         for (int left = replies[^1].IsError ? 0 : 1 + random.Next(MaxMessages); left > 0; left--)
         {
@@ -37,6 +43,13 @@ internal sealed class Subscriptions(RedisWorld redis, SeededRandom random) : IRe
             if (!reply.IsUnknown) continue;
             listener.Unknown = $"{left}"; // it may still come, so no later message may follow
             break;
+        }
+
+        if (asks)
+        {
+            string last = random.Chance(0.5) ? "PING" : subscribe.Replace("SUBSCRIBE", "UNSUBSCRIBE", StringComparison.Ordinal);
+            if (listener.Acknowledged.Count > 0) await AskAsync(listener, last).ConfigureAwait(false);
+            Listen(listener);
         }
 
         listener.IsPublished = true;
@@ -50,6 +63,19 @@ internal sealed class Subscriptions(RedisWorld redis, SeededRandom random) : IRe
         return Task.FromResult(listeners.Count == 0);
     }
 
+    private void Listen(Listener listener) =>
+        listener.Socket.Listen(listener.Received.Add, random.Chance(0.5) ? () => random.Between(TimeSpan.Zero, MaxReadPause) : null);
+
+    private async Task AskAsync(Listener listener, string command)
+    {
+        TimeSpan began = redis.Now;
+        listener.Socket.Session.Receive = listener.Received.Add;
+        RedisReply reply = (await listener.Socket.SendAsync(command).ConfigureAwait(false))[0];
+        listener.IsUnsubscribed = command != "PING";
+        bool isInTime = !reply.IsError && !listener.Socket.Session.HasLeft && redis.Now - began < NoTimeout;
+        if (isInTime && listener.Received.Count < listener.Acknowledged.Count) Fail(listener, "a reply overtook a message");
+    }
+
     /// <summary>Checks the listeners whose messages are all published, and ends those that expect no more.</summary>
     private void RemoveFinished()
     {
@@ -59,7 +85,7 @@ internal sealed class Subscriptions(RedisWorld redis, SeededRandom random) : IRe
             IEnumerable<string?> allowed = [.. listener.Acknowledged, listener.Unknown];
             if (!received.SequenceEqual(allowed.Take(received.Length))) Fail(listener, "a connection got a wrong message");
             bool hasAll = received.Length >= listener.Acknowledged.Count;
-            if (!hasAll && listener.Socket is { Node.Process.IsAlive: true, Session.HasLeft: false }) continue;
+            if (!hasAll && !listener.IsUnsubscribed && listener.Socket is { Node.Process.IsAlive: true, Session.HasLeft: false }) continue;
             if (hasAll && received.Length > 0) redis.Count(RedisCounts.Subscriptions);
             listener.Socket.Close();
             listeners.Remove(listener);
@@ -80,5 +106,7 @@ internal sealed class Subscriptions(RedisWorld redis, SeededRandom random) : IRe
         public string? Unknown { get; set; }
 
         public bool IsPublished { get; set; }
+
+        public bool IsUnsubscribed { get; set; }
     }
 }
