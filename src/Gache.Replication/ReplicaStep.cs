@@ -802,7 +802,9 @@ internal sealed class ReplicaStep
     /// <returns>True if more is left to apply.</returns>
     private bool Apply()
     {
+        (ulong applied, bool isSweeping) = (state.AppliedIndex, store.HasFlushedKeys);
         bool isLeft = applier.Apply();
+        if (isLeft || (isSweeping && state.AppliedIndex != applied)) guard.EndRounds();
         if (rehearser.IsLogApplied) parts.Pacer.Applied();
         if (state.IsLoading) return false;
         state.Settings.NoteStored(store.Settings.Cluster);

@@ -12,6 +12,7 @@ internal sealed class StepGuard(Func<bool> step, Action afterwards, Action<Actio
     private int signals;
     private uint resumptions;
     private bool isSuspended;
+    private bool isLastRound; // owned by the step
 
     /// <summary>Signals that something was queued. Runs the step unless it is running already.</summary>
     public void Signal() => Signal(afterwards);
@@ -22,6 +23,10 @@ internal sealed class StepGuard(Func<bool> step, Action afterwards, Action<Actio
     {
         if (Interlocked.Increment(ref signals) == 1) Run(tell);
     }
+
+    /// <summary>Lets another thread run the next round, because this one takes long. Call this in the step.</summary>
+    /// <remarks>The answers of all rounds wait for the owner's last one, and so do its other clients.</remarks>
+    public void EndRounds() => isLastRound = true;
 
     /// <summary>Returns true if the caller must call <see cref="Resume"/> after the step. One such call is under way at a time.</summary>
     public bool TrySuspend() => !Interlocked.Exchange(ref isSuspended, true);
@@ -53,10 +58,12 @@ internal sealed class StepGuard(Func<bool> step, Action afterwards, Action<Actio
 
     private void Run(Action tell)
     {
-        for (int round = 0; round < MaxRounds; round++)
+        bool isLast = false;
+        for (int round = 0; round < MaxRounds && !isLast; round++)
         {
             int seen = Volatile.Read(ref signals);
             bool again = step();
+            (isLast, isLastRound) = (isLastRound, false);
             if (again) continue;
             if (Interlocked.Add(ref signals, -seen) != 0) continue;
             tell();

@@ -37,6 +37,27 @@ public sealed class StepGuardTests
         Assert.Equal((2, 1), (steps, answered));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_answers_of_a_long_round_wait_for_no_further_round(bool isSignaled)
+    {
+        Queue<Action> elsewhere = [];
+        StepGuard guard = null!;
+        guard = new StepGuard(Step, () => answered++, elsewhere.Enqueue);
+        guard.Signal();
+        Assert.Equal((1, 1), (steps, answered));
+        Assert.Single(elsewhere)();
+        Assert.Equal((3, 2), (steps, answered));
+
+        bool Step()
+        {
+            if (++steps == 1) guard.EndRounds();
+            if (steps < 3 && isSignaled) guard.Signal();
+            return steps < 3 && !isSignaled;
+        }
+    }
+
     private StepGuard Create(Action? inStep = null) => new(
         () =>
         {
