@@ -181,7 +181,6 @@ public sealed class StreamTests : IDisposable
 
     [Theory]
     [InlineData("XREADGROUP GROUP g ann STREAMS s >", 7)]
-    [InlineData("XREADGROUP GROUP g ann STREAMS s 0", 13)]
     [InlineData("XREAD BLOCK 1 STREAMS s 0", 13)]
     public void A_worker_gets_as_many_entries_as_fit_a_reply(string second, int expected)
     {
@@ -189,8 +188,22 @@ public sealed class StreamTests : IDisposable
         for (int i = 1; i <= 20; i++) keys.Ask("XADD", "s", $"{i}-0", "a", new string('x', 1_000_000));
         keys.Play("XGROUP CREATE s g 0 => +OK");
         Assert.StartsWith("*1 *2 s *13 ", keys.Ask("XREADGROUP GROUP g ann COUNT 20 STREAMS s >"), StringComparison.Ordinal);
-        if (second.EndsWith('0')) keys.Ask("XREADGROUP GROUP g ann STREAMS s >");
         Assert.StartsWith($"*1 *2 s *{expected} ", keys.Ask(second), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_worker_gets_all_pending_entries_that_it_asks_for_or_an_error()
+    {
+        keys.IsLong = true;
+        keys.Play("XGROUP CREATE s g 0 MKSTREAM => +OK");
+        for (int i = 1; i <= 20; i++)
+        {
+            keys.Ask("XADD", "s", $"{i}-0", "a", new string('x', 1_000_000));
+            keys.Ask("XREADGROUP GROUP g ann STREAMS s >");
+        }
+
+        Assert.StartsWith("*1\r\n*2\r\n$1\r\ns\r\n*15\r\n", Done("XREADGROUP GROUP g ann COUNT 15 STREAMS s 0".Split(' ')));
+        Assert.Equal(CommandEnd.Failed, keys.Run(RandomLines.ArgsOf("XREADGROUP GROUP g ann STREAMS s 0".Split(' '))).End);
     }
 
     [Fact]

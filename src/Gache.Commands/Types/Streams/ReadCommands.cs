@@ -240,14 +240,16 @@ internal static class ReadCommands
         return entries with { Count = ids.Count };
     }
 
+    /// <summary>Delivers all pending entries that were asked for, because the same call would return the same ones again.</summary>
+    /// <remarks>They still count for the budget of the new entries that other streams add to the reply.</remarks>
     private static Delivery DeliverAgain(ConsumerGroup group, Consumer consumer, UInt128 after, long most, ref DeliveryBudget budget)
     {
         StoredStream stream = group.Stream;
-        List<UInt128> ids = group.IdsOf(group.Pending(consumer, after + 1).Take(Math.Min(most, DeliveryBudget.MaxEntries)));
+        List<UInt128> ids = group.IdsOf(group.Pending(consumer, after + 1).Take(most));
         for (int i = 0; i < ids.Count && !stream.Keys.IsRefused; i++)
         {
             bool exists = stream.TryGet(ids[i], out ReadOnlySpan<byte> packed);
-            if (!budget.Take(new StreamEntry(packed, stream.SharedFields))) ids.RemoveRange(i + 1, ids.Count - i - 1);
+            budget.Take(new StreamEntry(packed, stream.SharedFields));
             if (exists && group.FindPending(ids[i]) is { } old)
                 group.PutPending(old with { DeliveredAt = (long)stream.Keys.Date, Deliveries = old.Deliveries + 1 }, old);
         }
