@@ -1,7 +1,10 @@
 using System.Text;
 using Gache.Commands.Indexes;
+using Gache.Commands.Types;
 using Gache.Search;
+using Gache.Store;
 using Gache.Store.Changes;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
@@ -208,6 +211,23 @@ public sealed class ShardIndexesTests : IDisposable
         keys.Store.Indexes!.Work(IndexWork.None);
         Assert.False(keys.Store.Indexes.AreBehind);
         Assert.Contains("key3", Search(3), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(FeatureGates.FlushDropsIndexes, 0, false, true)]
+    [InlineData(FeatureGates.FlushDropsIndexes, 0, true, true)]
+    [InlineData(FeatureGates.FlushDropsIndexes, 1, false, false)]
+    [InlineData(FeatureGates.FlushDropsIndexes, 1, true, false)]
+    [InlineData(FeatureGates.FlushDropsIndexes - 1, 0, false, false)]
+    public void The_entry_that_flushes_database_0_drops_the_catalog(uint level, int database, bool isQueued, bool drops)
+    {
+        using var own = new TestKeys(level) { IsLong = true };
+        own.Run(OneIndex.Replacing(StoredCatalog.Empty.Version).Args);
+        own.Play("SET a 1 => +OK");
+        var flush = new DatabaseFlush(database, database, SlotSet.All);
+        (CommandEnd end, string reply) = own.Run((isQueued ? ShardFlushCommand.QueuedOf(flush) : ShardFlushCommand.Of(flush)).Args);
+        Assert.Equal((CommandEnd.Done, !drops), (end, own.Store.TryGet(ReservedKeys.IndexCatalog, out _)));
+        if (!isQueued) Assert.Equal(drops, ShardFlushCommand.ReadReply(Encoding.Latin1.GetBytes(reply)).HasDroppedIndexes);
     }
 
     [Fact]

@@ -76,6 +76,15 @@ public sealed class StoredCatalog
         }
     }
 
+    /// <summary>Returns true if a flush must drop all indexes: it covers database 0 in the slot of the original.</summary>
+    public static bool IsDroppedBy(DatabaseFlush flush) => flush.First == 0 && flush.Slots.Contains(HomeSlot);
+
+    /// <summary>Drops all indexes, at the shard of the original. The other shards find that out by themselves.</summary>
+    internal static void Drop(CommandContext context)
+    {
+        if (context.Stored.Remove(Original)) RemoveCopies(context, StoreOf(context));
+    }
+
     /// <summary>Finds the catalog of a shard: the original if it serves that slot, or else its copy.</summary>
     internal static bool TryFind(KeyValueStore store, out ReadOnlySpan<byte> bytes)
     {
@@ -138,8 +147,12 @@ public sealed class StoredCatalog
     {
         bool isExpected = VersionAt(store) == NumberOf(args.Span(2));
         context.Reply.Number(isExpected ? 1 : 0);
-        if (!isExpected) return false;
+        if (isExpected) RemoveCopies(context, store);
+        return isExpected;
+    }
+
+    private static void RemoveCopies(CommandContext context, KeyValueStore store)
+    {
         foreach (int slot in store.SlotsWithCatalog().Where(static slot => slot != HomeSlot)) context.Stored.Remove(Copies.In(slot));
-        return true;
     }
 }

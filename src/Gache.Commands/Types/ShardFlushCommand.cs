@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Commands.Indexes;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
@@ -7,8 +8,8 @@ namespace Gache.Commands.Types;
 
 /// <summary>One shard's part of <c>FLUSHDB</c> or <c>FLUSHALL</c>. Only nodes send these commands.</summary>
 /// <remarks>
-/// The argument is a <see cref="DatabaseFlush"/>. The reply has the shard's part, and a number of keys. A third element says that
-/// flushed keys still wait for their deletion.
+/// The argument is a <see cref="DatabaseFlush"/>. The reply has the shard's part, and a number of keys. Two marks may follow:
+/// "sweeping" if flushed keys still wait for their deletion, and "dropped" if the flush has also dropped all search indexes.
 /// </remarks>
 public static class ShardFlushCommand
 {
@@ -41,13 +42,13 @@ public static class ShardFlushCommand
 
     /// <summary>Reads a reply.</summary>
     /// <returns>
-    /// The shard's slots; the number of their removed keys, or null if they must be removed in slices; whether the shard still sweeps.
+    /// The shard's slots; the number of their removed keys, or null if they must be removed in slices; the two marks.
     /// </returns>
-    public static (SlotSet Slots, long? Removed, bool IsSweeping) ReadReply(ReadOnlyMemory<byte> reply)
+    public static (SlotSet Slots, long? Removed, bool IsSweeping, bool HasDroppedIndexes) ReadReply(ReadOnlyMemory<byte> reply)
     {
         RespArgs parts = Replies.ToArgs(reply);
         long? removed = Numbers.TryParse(parts.Span(1), out long number) ? number : null;
-        return (DatabaseFlush.Parse(parts.Span(0))!.Slots, removed, parts.Count > 2);
+        return (DatabaseFlush.Parse(parts.Span(0))!.Slots, removed, parts.HasFrom(2, "sweeping"u8), parts.HasFrom(2, "dropped"u8));
     }
 
     private static CommandRow RowOf(string name, KeyAccess access, CommandFunction run) => new(name, CommandGroup.Keys, "", 2, "")
@@ -58,8 +59,11 @@ public static class ShardFlushCommand
 
     private static void Flush(CommandContext context, in RespArgs args)
     {
-        FlushEnd end = ((Rehearsal)context.Stored).Flush(DatabaseFlush.Parse(args.Span(1))!, out DatabaseFlush own, out long keys);
-        Reply(context, own, end == FlushEnd.NotDone ? null : keys, isSweeping: end == FlushEnd.Deferred);
+        var keys = (Rehearsal)context.Stored;
+        FlushEnd end = keys.Flush(DatabaseFlush.Parse(args.Span(1))!, out DatabaseFlush own, out long count);
+        bool dropsIndexes = StoredCatalog.IsDroppedBy(own) && keys.ReachAllSlots(out _).FeatureLevel >= FeatureGates.FlushDropsIndexes;
+        if (dropsIndexes) StoredCatalog.Drop(context);
+        Reply(context, own, end == FlushEnd.NotDone ? null : count, isSweeping: end == FlushEnd.Deferred, dropsIndexes);
     }
 
     private static void FlushInTransaction(CommandContext context, in RespArgs args)
@@ -68,6 +72,7 @@ public static class ShardFlushCommand
         if (keys.ReachAllSlots(out _).FeatureLevel < FeatureGates.FlushInTransaction) context.Refuse(NeedsUpgrade);
         else if (flush.Slots.Except(keys.ServedSlots()).Count > 0) context.Refuse(SpansShards);
         else context.Reply.Number(keys.FlushInTransaction(flush));
+        if (!keys.IsRefused && StoredCatalog.IsDroppedBy(flush)) StoredCatalog.Drop(context);
     }
 
     private static void Check(CommandContext context, in RespArgs args)
@@ -77,11 +82,12 @@ public static class ShardFlushCommand
         Reply(context, wanted, removed: 0, keys.HasFlushedKeys(wanted.First, wanted.Last));
     }
 
-    private static void Reply(CommandContext context, DatabaseFlush own, long? removed, bool isSweeping)
+    private static void Reply(CommandContext context, DatabaseFlush own, long? removed, bool isSweeping, bool dropsIndexes = false)
     {
-        context.Reply.Array(isSweeping ? 3 : 2);
+        context.Reply.Array(2 + (isSweeping ? 1 : 0) + (dropsIndexes ? 1 : 0));
         context.Reply.Bulk(own.Encode().Span);
         context.Reply.Bulk(removed?.ToString(CultureInfo.InvariantCulture) ?? "left");
         if (isSweeping) context.Reply.Bulk("sweeping");
+        if (dropsIndexes) context.Reply.Bulk("dropped");
     }
 }

@@ -70,11 +70,10 @@ internal static class FlushCommands
     }
 
     /// <summary>Does what follows a flush of a transaction, and writes its reply. It does not wait for a sweep.</summary>
-    public static async Task EndQueuedAsync(RedisSession session, CheckedFlush flush, long removed, RespWriter reply)
+    public static void EndQueued(RedisSession session, CheckedFlush flush, long removed, RespWriter reply)
     {
         Report(session, flush, removed, isExact: true);
-        if (await DropIndexesAsync(session, flush).ConfigureAwait(false) is { } error) reply.Error(error, isOutcomeUnknown: true);
-        else reply.Ok();
+        reply.Ok();
     }
 
     private static RedisCommand Of(string name, string summary) => new(name, CommandGroup.Keys, "[ASYNC \\| SYNC]", -1, summary)
@@ -139,9 +138,9 @@ internal static class FlushCommands
             Report(session, flush, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
         }
 
-        // The indexes go first, because other clients may create new ones during the sweep.
         if (outcome.Error is not null) return outcome;
-        if (await DropIndexesAsync(session, flush).ConfigureAwait(false) is { } failed) return OfError(failed, isUnknown: true);
+        if (!run.HasDroppedIndexes && await DropIndexesAsync(session, flush).ConfigureAwait(false) is { } failed)
+            return OfError(failed, isUnknown: true);
 
         // Other flushes need not wait for the sweep, so it has no turn.
         if (waitsForSweep) await run.WaitForSweepsAsync(flush.Wanted).ConfigureAwait(false);
@@ -158,10 +157,10 @@ internal static class FlushCommands
         DeletionLog.Write(host.Node.Log, name, user, session.Details.Address, removed, isExact);
     }
 
-    /// <summary>Drops all search indexes after a flush of database 0, as Redis does. Returns the error, or null.</summary>
+    /// <summary>Drops all search indexes for a shard below <see cref="FeatureGates.FlushDropsIndexes"/>. Returns the error, or null.</summary>
     private static async Task<RespError?> DropIndexesAsync(RedisSession session, CheckedFlush flush)
     {
-        if (flush.Wanted.First != 0 || !flush.Wanted.Slots.Contains(StoredCatalog.HomeSlot) || !session.Host.HasJson) return null;
+        if (!StoredCatalog.IsDroppedBy(flush.Wanted) || !session.Host.HasJson) return null;
         return await new ClusterCatalog(session, flush.Permit).ClearAsync().ConfigureAwait(false) is { } error
             ? RedisErrors.UnknownBecause($"the keys were removed, but search indexes may remain ({error.Text})")
             : null;

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Commands.Indexes;
 using Gache.Commands.Types;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
@@ -27,16 +28,20 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
     /// <summary>True if a slice was lost with its leader, so that more keys may be removed.</summary>
     public bool HasLostSlice { get; private set; }
 
+    /// <summary>True if a shard has dropped the search indexes together with its keys.</summary>
+    public bool HasDroppedIndexes { get; private set; }
+
     /// <summary>Runs the flush. Each leader names the slots that it has, so a slot that moves meanwhile is flushed once.</summary>
     public async Task<CommandOutcome> RunAsync(DatabaseFlush flush)
     {
         var sliced = new SlotSet();
         for (SlotSet left = flush.Slots; left.Count > 0;)
         {
-            var call = new CommandCall([ShardFlushCommand.Of(flush with { Slots = left })]) { Options = session.Options };
+            var call = new CommandCall([ShardFlushCommand.Of(NextPartOf(flush with { Slots = left }))]) { Options = session.Options };
             CommandOperation ofShard = await session.CallAsync(permit, call).ConfigureAwait(false);
             if (ofShard.Error is { } error) return Failed(error, ofShard.Failure?.Detail ?? error.Text, ofShard.IsUnknown);
-            (SlotSet slots, long? removed, bool isSweeping) = ShardFlushCommand.ReadReply(ofShard.Result.Value);
+            (SlotSet slots, long? removed, bool isSweeping, bool hasDropped) = ShardFlushCommand.ReadReply(ofShard.Result.Value);
+            HasDroppedIndexes |= hasDropped;
             if (isSweeping) sweeping.Add(slots);
             if (removed is null) sliced.Add(slots);
             Removed += removed ?? 0;
@@ -67,10 +72,18 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
             var call = new CommandCall([ShardFlushCommand.CheckOf(flush with { Slots = left })]) { Options = session.Options };
             CommandOperation ofShard = await session.CallAsync(permit, call).ConfigureAwait(false);
             if (ofShard.Error is not null) return;
-            (SlotSet slots, _, bool isSweeping) = ShardFlushCommand.ReadReply(ofShard.Result.Value);
+            (SlotSet slots, _, bool isSweeping, _) = ShardFlushCommand.ReadReply(ofShard.Result.Value);
             if (isSweeping) await host.Router.Loop.PauseAsync();
             else left = left.Except(slots);
         }
+    }
+
+    /// <summary>Lets the shard of the catalog go first. A client that has seen the flush at any shard may create new indexes.</summary>
+    private DatabaseFlush NextPartOf(DatabaseFlush left)
+    {
+        if (!StoredCatalog.IsDroppedBy(left)) return left;
+        List<SlotSet> byShard = session.Host.Node.CatalogCopies.ByShard(left.Slots);
+        return left with { Slots = byShard.First(static slots => slots.Contains(StoredCatalog.HomeSlot)) };
     }
 
     private async Task<RequestFailure?> DeleteInSlicesAsync(int database, int first, int last)

@@ -199,8 +199,7 @@ internal static class TransactionCommands
             ReadOnlyMemory<byte> next = ofShard[..(IsForShard(call) ? Replies.Take(ref rest).Length : 0)];
             ofShard = ofShard[next.Length..];
             (RedisCommand command, int errors) = ((RedisCommand)call.Row, reply.Errors);
-            if (queue.FlushOf(call) is { } flush)
-                await FlushCommands.EndQueuedAsync(session, flush, NumberIn(next.Span), reply).ConfigureAwait(false);
+            if (queue.FlushOf(call) is { } flush) FlushCommands.EndQueued(session, flush, NumberIn(next.Span), reply);
             else if (IsForShard(call)) reply.Raw(next.Span);
             else if (call.Script?.Error is { } ofScript) reply.Error(ofScript);
             else if (reply.Unflushed > maxBytes) reply.Error(LeftOut);

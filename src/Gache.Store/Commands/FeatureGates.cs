@@ -34,6 +34,9 @@ public static class FeatureGates
     /// <summary>A transaction may flush. A peer without this lacks the command, and expects a flush to be alone in its entry.</summary>
     public const uint FlushInTransaction = 11;
 
+    /// <summary>The entry that flushes database 0 also drops the search indexes. A peer without this misreads the reply.</summary>
+    public const uint FlushDropsIndexes = 11;
+
     /// <summary>The version of a missing key says since when it is missing. A peer without this would take it for changed.</summary>
     public const uint WatchesMissingKeys = 11;
 

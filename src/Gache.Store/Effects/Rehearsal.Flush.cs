@@ -23,7 +23,7 @@ public sealed partial class Rehearsal
     /// <summary>A flush of more records leaves tombstones where it can. Each later entry then deletes this many small keys.</summary>
     public int FlushedAtOnce { get; init; } = DefaultFlushedAtOnce;
 
-    /// <summary>Flushes the wanted slots that this shard serves. The keys stay until apply, so no other command may follow.</summary>
+    /// <summary>Flushes the wanted slots that this shard serves. The keys stay until apply, so no later change may use them.</summary>
     /// <param name="wanted">The flush. It has the command's slot.</param>
     /// <param name="own">The part for this shard.</param>
     /// <param name="keyCount">The number of keys in that part.</param>

@@ -218,7 +218,7 @@ public sealed class DatabaseTests
         await using RedisNode node = await StartInMemoryAsync(Way.TwoShards, WithFlush);
         using RespClient client = await node.ConnectAsync();
         await client.AskLinesAsync("SET a 1", "SET b 1");
-        node.Second.RefusalOf = static _ => new Refusal(RefusalCode.NoQuorum, "the reason");
+        node.First.RefusalOf = static _ => new Refusal(RefusalCode.NoQuorum, "the reason"); // the second shard has the catalog
         Assert.Matches("^-ERR outcome unknown.*only some keys", await client.AskLineAsync("FLUSHDB"));
         Assert.Equal("-TRYAGAIN the reason", await client.AskLineAsync("FLUSHDB"));
     }

@@ -37,6 +37,28 @@ public sealed class SearchTests
         Assert.Equal(steps.Select(static step => step.Reply), await client.AskLinesAsync([.. steps.Select(static step => step.Command)]));
     }
 
+    [Theory]
+    [InlineData(Way.Leader, "MULTI|FLUSHDB|EXEC")]
+    [InlineData(Way.Follower, "FLUSHDB")]
+    [InlineData(Way.TwoShards, "FLUSHALL")]
+    public async Task An_index_survives_a_flush_that_its_client_has_seen(Way way, string flush)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way, static usual => usual with { AllowsRedisFlush = true });
+        using RespClient first = await node.ConnectAsync(), second = await node.ConnectAsync();
+        await first.AskLinesAsync("CLIENT STANDALONE", Create);
+        await second.AskLineAsync("CLIENT STANDALONE");
+        for (int i = 0; i < 10; i++)
+        {
+            string marker = i % 2 == 0 ? "a" : "b"; // of different shards
+            Assert.Equal("OK", await first.AskLineAsync($"SET {marker} 1"));
+            Task flushing = first.AskLinesAsync(flush.Split('|'));
+            while (await second.AskLineAsync($"EXISTS {marker}") != ":0") Assert.False(flushing.IsFaulted);
+            Assert.Equal("OK", await second.AskLineAsync(Create));
+            await flushing;
+            Assert.Equal("[:0]", await second.AskLineAsync(All));
+        }
+    }
+
     /// <summary>A leader deletes expired keys only every 50 ms, so most of these searches come before that.</summary>
     [Theory]
     [InlineData("PEXPIREAT", "")]
