@@ -1,6 +1,8 @@
 using Gache.Raft.Messages;
 using Gache.Replication.Reads;
 using Gache.Replication.Transport;
+using Gache.Store.Changes;
+using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -125,6 +127,29 @@ public sealed class FollowerReadsTests
         Assert.NotNull(room.Answered(ReadAt(minority[1])).Refusal);
     }
 
+    [Fact]
+    public void A_follower_answers_a_read_before_it_has_applied_a_long_backlog()
+    {
+        using Room room = Room.With(3, new ReplicaOptions { ReservedDiskBytes = 0 });
+        Seat follower = room.Seats[1];
+        for (int i = 0; i < 100; i++)
+            room.Answered([.. Enumerable.Range(0, 200).Select(_ => room.Leader.Replica.WriteAsync(Command.EncodeSet(Key, Key)).AsTask())]);
+
+        // The read arrives during the first step that applies the log again.
+        ulong revisionAtAnswer = 0;
+        follower.Kill();
+        follower.Start();
+        follower.Store.Observe(new AtChange(1_000, () => _ = ReadAsync()));
+        room.Until("it has caught up", () => follower.Store.Revision == room.Leader.Store.Revision);
+        Assert.InRange(revisionAtAnswer, 1_000UL, 15_000UL);
+
+        async Task ReadAsync()
+        {
+            await follower.Replica.ReadAsync(Key, ReadLevel.Stale).ConfigureAwait(false);
+            revisionAtAnswer = follower.Store.Revision;
+        }
+    }
+
     private static Room Settled(int voters)
     {
         var room = Room.OfVoters(voters);
@@ -139,4 +164,14 @@ public sealed class FollowerReadsTests
 
     private static void AssertNamesLeader(Room room, Task<ReadAnswer> read, int withinTicks = 30) =>
         Assert.Equal(room.Leader.ApiAddress, room.Answered(read, withinTicks).Refusal?.LeaderApi);
+
+    private sealed class AtChange(int number, Action then) : IChangeObserver
+    {
+        private int changes;
+
+        public void KeyChanged(in KeyChange change)
+        {
+            if (++changes == number) then();
+        }
+    }
 }
