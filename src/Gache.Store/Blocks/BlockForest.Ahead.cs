@@ -65,13 +65,13 @@ internal sealed unsafe partial class BlockForest
         return (nint)block;
     }
 
-    /// <summary>Returns a child of an inner block. A leaf of items is asked for at once, or its search would wait line by line.</summary>
+    /// <summary>Returns a child of an inner block. A low block of items is asked for at once, or its search waits line by line.</summary>
     /// <remarks>Nobody knows an item's key early enough for <see cref="ReadAhead"/>. A prefetch may pass the end of memory.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Block Descend(Block inner, int i)
     {
         byte* child = inner[i].Child;
-        if (Sse.IsSupported && inner.Level == 1 && Trees.IsOfItems(inner.Slot))
+        if (Sse.IsSupported && inner.Level <= 2 && Trees.IsOfItems(inner.Slot))
             for (int at = 0; at < UsualLeafBytes; at += Prefetch.LineBytes) Sse.Prefetch0(child + at);
 
         return new Block(child);
