@@ -157,7 +157,7 @@ internal static class FlushCommands
         DeletionLog.Write(host.Node.Log, name, user, session.Details.Address, removed, isExact);
     }
 
-    /// <summary>Drops all search indexes for a shard below <see cref="FeatureGates.FlushDropsIndexes"/>. Returns the error, or null.</summary>
+    /// <summary>Drops all search indexes, below <see cref="FeatureGates.FlushDropsIndexes"/>. Returns the error, or null.</summary>
     private static async Task<RespError?> DropIndexesAsync(RedisSession session, CheckedFlush flush)
     {
         if (!StoredCatalog.IsDroppedBy(flush.Wanted) || !session.Host.HasJson) return null;
