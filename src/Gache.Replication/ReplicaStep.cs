@@ -804,7 +804,8 @@ internal sealed class ReplicaStep
     {
         (ulong applied, bool isSweeping) = (state.AppliedIndex, store.HasFlushedKeys);
         bool isLeft = applier.Apply();
-        if (isLeft || (isSweeping && state.AppliedIndex != applied)) guard.EndRounds();
+        bool hasBacklog = isLeft && answers.Count < Answers.Many; // many answers pause the step anyway
+        if (hasBacklog || (isSweeping && state.AppliedIndex != applied)) guard.EndRounds();
         if (rehearser.IsLogApplied) parts.Pacer.Applied();
         if (state.IsLoading) return false;
         state.Settings.NoteStored(store.Settings.Cluster);
