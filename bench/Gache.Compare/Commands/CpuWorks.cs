@@ -23,6 +23,13 @@ internal static class CpuWorks
     [
         Named("get"), Named("set"), Deep("get", Million), Deep("set", Million),
         Named("hset"), Named("zadd"), Deep("hset"), Deep("zadd"), Deep("lpush"),
+
+        // gache does not log a field that is set to its own value.
+        Deep("hset") with
+        {
+            Name = "hset-changes", Title = "the same `HSET`, with values that change",
+            Command = ["HSET", RedisWork.HotKey, "item__rand_int__", "value__rand_int__"],
+        },
     ];
 
     /// <summary>The works of three nodes, and of a primary with two replicas.</summary>
