@@ -21,14 +21,14 @@ internal sealed class CatchUpRounds(Router router, Func<Task<SlotPlace[]?>> find
 
     private readonly Lock gate = new();
     private HashSet<TaskCompletionSource> next = []; // one each: a shared task would resume them on the runtime's threads
-    private long? askedAt; // null unless a round waits for the leaders
+    private (long Since, TimeSpan Patience)? waiting; // of the running round: for the leaders, and then for the feed
     private bool isRunning;
 
     private bool IsOverdue
     {
         get
         {
-            lock (gate) return askedAt is { } at && router.Time.GetElapsedTime(at) >= Timeout / 2;
+            lock (gate) return waiting is var (since, patience) && router.Time.GetElapsedTime(since) >= patience;
         }
     }
 
@@ -59,13 +59,13 @@ internal sealed class CatchUpRounds(Router router, Func<Task<SlotPlace[]?>> find
             HashSet<TaskCompletionSource> served;
             lock (gate)
             {
-                isRunning = next.Count > 0;
+                (isRunning, waiting) = (next.Count > 0, null);
                 if (!isRunning) return;
-                (served, next, askedAt) = (next, [], router.Time.GetTimestamp());
+                (served, next, waiting) = (next, [], (router.Time.GetTimestamp(), Timeout / 2));
             }
 
             SlotPlace[]? places = await findPlaces().ConfigureAwait(false);
-            lock (gate) askedAt = null;
+            lock (gate) waiting = (router.Time.GetTimestamp(), MaxTimeouts * Timeout); // a shard may fall silent after its answer
             if (places is null || !await reach(places).ConfigureAwait(false)) continue; // these clients wait for their timeouts
             foreach (TaskCompletionSource one in served) one.SetResult();
         }
