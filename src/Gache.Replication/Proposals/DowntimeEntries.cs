@@ -23,7 +23,8 @@ internal sealed class DowntimeEntries(StepState state)
 
     private bool IsLogged => state.Store.FeatureLevel >= FeatureGates.RunningTtls;
 
-    private CountedTtls Option => state.Settings.Values.CountsDowntime switch
+    // Until the cluster has stored its new defaults, the values show an explicit "false" as not given.
+    private CountedTtls Option => (state.Settings.Values.CountsDowntime ?? state.Settings.Own.Given.CountsDowntime) switch
     {
         true => CountedTtls.All,
         false => CountedTtls.None,
