@@ -1,7 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.EndToEnd.Harness;
 using Gache.Lifecycle;
-using Gache.Log;
 using Gache.Node.Channels;
 using Gache.Node.Wiring;
 using Gache.Primitives;
