@@ -84,7 +84,8 @@ public sealed partial class RedisComparisonTests
     private static string[] NextUnderWatch(Queue<string[]> script, Random random)
     {
         if (script.TryDequeue(out string[]? next)) return next;
-        string[] changes = ["SET a 1", "SET b 1 NX", "DEL a", "DEL b c", "GETDEL a", "RPUSH c 1", "LPOP c", "RENAME a b", "GET a", "WATCH b"];
+        string[] changes =
+            ["SET a 1", "SET b 1 NX", "DEL a", "DEL b c", "GETDEL a", "RPUSH c 1", "LPOP c", "RENAME a b", "GET a", "WATCH b"];
         foreach (string line in (string[])[.. random.GetItems(changes, random.Next(5)), "MULTI", "INCR done", "EXEC"])
             script.Enqueue(line.Split(' '));
 
