@@ -106,6 +106,19 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The memory that writes may take before they are refused, in bytes.</summary>
     public long WritableBytes => FreeMemoryBytes + ToleratedBytes;
 
+    /// <summary>The node's limit that is furthest into its reserve, or nearest to it. Each batch reads it.</summary>
+    public Limit Tightest
+    {
+        get
+        {
+            Limit data = new(LimitKind.Data, MemoryBoundBytes - WritableBytes, MemoryBoundBytes, MemoryBoundBytes / 16);
+            if (!IsBacklogDiskShort) return data;
+            long reserveBytes = store.SnapshotBytes + options.ReservedDiskBytes;
+            long takenBytes = IsOwnBacklogDiskShort ? Math.Clamp(reserveBytes - SpareBytes - PastBytes, 0, reserveBytes) : 0;
+            return Limit.TighterOf(data, new Limit(LimitKind.Disk, store.Bytes + takenBytes, store.Bytes, reserveBytes));
+        }
+    }
+
     /// <summary>The largest group of entries that this node can take, in bytes; 0 before the first look.</summary>
     public long OwnMaxGroupBytes { get; private set; }
 
@@ -134,6 +147,9 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
     /// <summary>The used share of the sixteenth above the limit that commands may take to empty a queue.</summary>
     private double UsedReserve => Math.Max(0, -FreeMemoryBytes * 16.0 / MemoryBoundBytes);
+
+    /// <summary>Returns the reserve above a quota, in bytes. It needs no disk, because the node's own limits hold above it.</summary>
+    public static long QuotaReserveOf(long quotaBytes) => quotaBytes / 4;
 
     /// <summary>Returns the limits of the next batch. Nothing changes them while it is proposed.</summary>
     public BatchLimits LimitsWith(IndexedWrites? indexed) =>
