@@ -144,7 +144,7 @@ internal static class SetAlgebra
     private static long FindCommon(Collection[] sets, long most, CopiedValues? members)
     {
         Array.Sort(sets, static (a, b) => a.Count.CompareTo(b.Count));
-        ExpectMembersOf(sets[0], sets.AsSpan(1));
+        SetItems.ExpectMembersOf(sets[0], sets.AsSpan(1));
         long count = 0;
         foreach (Item item in sets[0].Read())
         {
@@ -173,7 +173,7 @@ internal static class SetAlgebra
     {
         var members = new CopiedValues(context.Stored);
         foreach (Item item in first.Read()) members.Add(SetItems.MemberOf(item));
-        ExpectMembersOf(second, [first]);
+        SetItems.ExpectMembersOf(second, [first]);
         foreach (Item item in second.Read())
             if (!SetItems.Contains(first, item)) members.Add(SetItems.MemberOf(item));
 
@@ -185,7 +185,7 @@ internal static class SetAlgebra
     {
         Collection first = sets[0];
         Collection[] larger = [.. sets.Skip(1).Where(set => 2 * set.Count >= first.Count)];
-        ExpectMembersOf(first, larger);
+        SetItems.ExpectMembersOf(first, larger);
         var removed = new DistinctValues(context.Stored);
         foreach (Collection set in sets.Where(set => 2 * set.Count < first.Count))
             foreach (Item item in set.Read()) removed.Add(SetItems.WrittenOf(item));
@@ -199,12 +199,5 @@ internal static class SetAlgebra
         }
 
         return members;
-    }
-
-    /// <summary>Announces that the members of one set are searched in others. All large sets have the same order.</summary>
-    private static void ExpectMembersOf(Collection read, ReadOnlySpan<Collection> searched)
-    {
-        if (read.Compact is not null) return;
-        foreach (Collection set in searched) set.ExpectAscending(read.Count);
     }
 }

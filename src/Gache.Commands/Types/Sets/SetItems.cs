@@ -30,6 +30,13 @@ internal static class SetItems
         : set.Compact is null ? set.TryGet(item.Key, out _)
         : Contains(set, WrittenOf(item));
 
+    /// <summary>Announces that the members of a set or sorted set are searched in others. All large ones have the same order.</summary>
+    public static void ExpectMembersOf(Collection read, ReadOnlySpan<Collection> searched)
+    {
+        if (read.Compact is not null) return;
+        foreach (Collection one in searched) one.ExpectAscending(read.Items);
+    }
+
     /// <summary>Returns bytes that tell the member of an item from all others, in either form. They are short.</summary>
     public static ReadOnlySpan<byte> WrittenOf(Item item) => item.IsCompact ? item.Key : item.Key[ItemName.ScatterBytes..];
 

@@ -125,7 +125,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
     private void Intersect(Visitor found)
     {
         Source[] bySize = BySize();
-        ExpectMembersOf(bySize[0], bySize.AsSpan(1));
+        SetItems.ExpectMembersOf(bySize[0].Items, [.. bySize.Skip(1).Select(static source => source.Items)]);
         Visit(bySize[0], (name, score) =>
         {
             for (int i = 1; i < bySize.Length; i++)
@@ -141,7 +141,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
     private void Subtract(Visitor found)
     {
         Source[] others = [.. sources.Skip(1).Where(static source => source.Items.Exists)];
-        ExpectMembersOf(sources[0], others);
+        SetItems.ExpectMembersOf(sources[0].Items, [.. others.Select(static source => source.Items)]);
         Visit(sources[0], (name, score) =>
         {
             foreach (Source other in others)
@@ -149,13 +149,6 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
 
             return found(name, score);
         });
-    }
-
-    /// <summary>Announces that the members of one source are searched in others, in the order of <see cref="Visit"/>.</summary>
-    private static void ExpectMembersOf(Source visited, ReadOnlySpan<Source> searched)
-    {
-        if (visited.Items.Compact is not null) return;
-        foreach (Source source in searched) source.Items.ExpectAscending(visited.Items.Items);
     }
 
     /// <summary>Returns the smallest source first. Redis adds scores in this order, and rounding depends on it.</summary>
