@@ -229,7 +229,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     public bool IsFullFor(long writeBytes) => Replica?.IsFullFor(writeBytes) is true;
 
     /// <inheritdoc/>
-    public Together Gather(bool onlyWrites) => Replica?.Gather(onlyWrites) ?? default;
+    public Together Gather() => Replica?.Gather() ?? default;
 
     /// <inheritdoc/>
     public ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command) =>
@@ -241,8 +241,13 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         Replica is { } replica ? replica.WriteUnlessAbandonedAsync(command, ticket, abandoned) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
-    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command, object pipeline) =>
-        Replica is { } replica ? replica.WriteThroughFailoverAsync(command, pipeline) : new(new WriteAnswer(Outside()));
+    public ValueTask WriteThroughFailoverAsync(Permit permit, KeyWrites writes)
+    {
+        ArgumentNullException.ThrowIfNull(writes);
+        if (Replica is { } replica) return replica.WriteThroughFailoverAsync(writes);
+        writes.Refuse(Outside());
+        return default;
+    }
 
     /// <inheritdoc/>
     public ValueTask RunAsync(Permit permit, StoreRequest request)

@@ -219,14 +219,18 @@ internal sealed class RedisSession : IDisposable
 
     private bool UsesLease => host.Settings.LeasesRedisReads && !IsOverHttp;
 
-    /// <summary>Executes the next commands that can run together, or else the next one alone. Call it until all have ended.</summary>
-    public ValueTask RunNextAsync() => tracking is null ? RunUntrackedAsync() : tracking.RunNextAsync();
+    /// <summary>Begins the next commands that can run together, or else the next one alone.</summary>
+    /// <remarks>Await <see cref="EndNextAsync"/> right afterwards. Repeat both until all commands have ended.</remarks>
+    public ValueTask BeginNextAsync() => tracking is null ? BeginUntrackedAsync() : tracking.RunNextAsync();
+
+    /// <summary>Ends the commands that <see cref="BeginNextAsync"/> has left running, and writes their replies.</summary>
+    public ValueTask EndNextAsync() => run is null ? default : run.EndAsync();
 
     /// <summary>Returns <see cref="Tracking"/>, and creates it if there is none. Any thread may call it.</summary>
     public ClientTracking BeginTracking() => LazyInitializer.EnsureInitialized(ref tracking, () => new ClientTracking(this));
 
-    /// <summary>Does <see cref="RunNextAsync"/> without sending invalidations.</summary>
-    public ValueTask RunUntrackedAsync()
+    /// <summary>Does <see cref="BeginNextAsync"/> without sending invalidations.</summary>
+    public ValueTask BeginUntrackedAsync()
     {
         RedisCommand? row = RowAt(Next);
         if (connection.DropsReplies && IsOnlyForReply(row))
@@ -237,10 +241,10 @@ internal sealed class RedisSession : IDisposable
 
         // The turn comes before the plan, so that a waiting client holds nothing but its commands' bytes.
         TurnEnd = row is { IsOnKeys: false } || Queue is not null ? Next + 1 : Arrived.Count;
-        if (!NextTurn.IsAtOwnShard(this, row, hasScript: foundScript is not null)) return RunTurnAsync(default, hasWaited: false);
+        if (!NextTurn.IsAtOwnShard(this, row, hasScript: foundScript is not null)) return BeginTurnAsync(default, hasWaited: false);
         TurnSize size = NextTurn.Measure(this, row, out int end);
         if (!IsStalled) TurnEnd = end; // in an outage, each turn would wait for its own deadline
-        return Turns.TryBegin(size) is { IsHeld: true } turn ? RunTurnAsync(turn, hasWaited: false) : WaitAndRunTurnAsync(size);
+        return Turns.TryBegin(size) is { IsHeld: true } turn ? BeginTurnAsync(turn, hasWaited: false) : WaitAndRunTurnAsync(size);
     }
 
     /// <summary>Returns the promise that this client's reads need at the moment.</summary>
@@ -507,12 +511,12 @@ internal sealed class RedisSession : IDisposable
     private bool IsOnlyForReply(RedisCommand? command) =>
         Queue is null && Watch.Count == 0 && command is { IsOnKeys: true, IsWrite: false, Blocking: null, Script: ScriptArgument.None };
 
-    private ValueTask RunTurnAsync(Turn turn, bool hasWaited)
+    private ValueTask BeginTurnAsync(Turn turn, bool hasWaited)
     {
         run = host.RentRun(TurnEnd - Next);
         bool isPlanned = run.TryPlan(this, turn, foundScript, hasWaited);
         foundScript = null;
-        if (isPlanned) return run.RunAsync();
+        if (isPlanned) return run.BeginAsync();
         EndRun();
         RedisCommand command = RowAt(Next)!; // a run refuses unknown commands
         return command.IsOnKeys && Queue is null ? FindScriptAsync(command) : NodeAnswer.RunAsync(this, command, Arrived[Next]);
@@ -525,7 +529,9 @@ internal sealed class RedisSession : IDisposable
         using Turn turn = await Turns.WaitAsync(size).ConfigureAwait(false);
         if (!turn.IsHeld) TurnEnd = Arrived.Count;
         if (host.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
-        if (!IsEnding) await RunTurnAsync(turn, hasWaited: true).ConfigureAwait(false);
+        if (IsEnding) return;
+        await BeginTurnAsync(turn, hasWaited: true).ConfigureAwait(false);
+        await EndNextAsync().ConfigureAwait(false); // the turn must last until then
     }
 
     private async ValueTask RunAsync(IShard own, CommandOperation operation)

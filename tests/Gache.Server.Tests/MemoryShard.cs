@@ -161,7 +161,19 @@ internal sealed class MemoryShard : IShard, IDisposable
         Permit permit, byte[] command, TermTicket ticket, CancellationToken abandoned) =>
         abandoned.IsCancellationRequested ? GiveUpAsync(abandoned) : WriteAsync(permit, command);
 
-    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command, object pipeline) => WriteAsync(permit, command);
+    public async ValueTask WriteThroughFailoverAsync(Permit permit, KeyWrites writes)
+    {
+        // A replica's queue takes no write behind one that it has refused.
+        var running = new Task<WriteAnswer>[writes.Count];
+        for (int i = 0; i < running.Length; i++)
+        {
+            bool isFull = i > 0 && running[i - 1] is { IsCompletedSuccessfully: true, Result.Refusal.Code: RefusalCode.Overloaded };
+            running[i] = isFull ? running[i - 1] : WriteAsync(permit, writes.CommandAt(i)).AsTask();
+        }
+
+        WriteAnswer[] answers = await Task.WhenAll(running);
+        for (int i = 0; i < answers.Length; i++) writes[i] = answers[i];
+    }
 
     public ReceiptWait? ExpectReceipt(ulong term, int parts) => null;
 
@@ -215,7 +227,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         await wait;
     }
 
-    public Together Gather(bool onlyWrites) => default;
+    public Together Gather() => default;
 
     public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level) => ReadAsync(key, level, 0);
 

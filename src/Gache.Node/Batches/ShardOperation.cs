@@ -79,9 +79,21 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
 
     /// <summary>Refuses operations whose right has ended: open ones, and reads, whose values the client may not get any more.</summary>
     /// <remarks>If the user has lost another right, they continue.</remarks>
-    public static async ValueTask AuthorizeAsync(IReadOnlyList<ShardOperation> operations)
+    public static ValueTask AuthorizeAsync(IReadOnlyList<ShardOperation> operations)
     {
         Permit? last = null; // most operations have the same
+        for (int i = 0, count = operations.Count; i < count; i++)
+        {
+            Permit permit = operations[i].Permit;
+            if (permit != last && !(last = permit).SurelyHolds) return RefuseEndedAsync(operations);
+        }
+
+        return default;
+    }
+
+    private static async ValueTask RefuseEndedAsync(IReadOnlyList<ShardOperation> operations)
+    {
+        Permit? last = null;
         bool holds = true, hasRefused = false;
         for (int i = 0; i < operations.Count; i++)
         {

@@ -96,8 +96,16 @@ internal sealed class CommandRunner
 
             bool onlyReads = open.TrueForAll(static one => one.IsRead);
             ReadLevel? level = options.Level is { } wanted ? router.LevelHere(own, onlyReads, wanted) : null;
-            if (level is not null) await TryOwnReplicaAsync(own, open, level.Value, options.Until ?? default).ConfigureAwait(false);
-            else if (!onlyReads && options.MayGoOn()) await shared.TryAsync(own, open).ConfigureAwait(false);
+            if (level is { } here && CallsForOwnReplica(open, here) is { } calls)
+            {
+                // This is RunHereAsync. As a method of its own, it would cost each request one more allocation and continuation.
+                using var share = new BudgetShare(Replies);
+                ShardRequest request = RequestOf(calls, share, here, isLong: false, open[0].Deadline, options.Until ?? default);
+                await request.RunAsync(own, open[0].Permit).ConfigureAwait(false);
+                EndAtOwnReplica(open, request.End());
+            }
+
+            if (level is null && !onlyReads && options.MayGoOn()) await shared.TryAsync(own, open).ConfigureAwait(false);
 
             // This node's replica stops when the replies are many. The caller sends them, and comes back with the other operations.
             bool needsLeaders = level is null ? open.Exists(static one => !one.IsDone) : !open[0].IsDone;
@@ -151,13 +159,7 @@ internal sealed class CommandRunner
         IShard own, Permit permit, CommandCall[] calls, ReadLevel level, bool isLong, CommandDeadline? deadline, CancellationToken gone)
     {
         using var share = new BudgetShare(Replies);
-        var request = new ShardRequest(calls, share, level, term: 0, isLong, gone)
-        {
-            Outdated = router.Cluster?.Outdated,
-            Parts = Parts,
-            Deadline = deadline,
-            IsRetried = deadline is not null,
-        };
+        ShardRequest request = RequestOf(calls, share, level, isLong, deadline, gone);
         await request.RunAsync(own, permit).ConfigureAwait(false);
         return request.End();
     }
@@ -203,22 +205,37 @@ internal sealed class CommandRunner
             return operation.IsDone || !operation.LacksMemory;
         });
 
-    /// <summary>Gives operations straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
-    /// <remarks>If an operation stays open, all later ones do (P14).</remarks>
-    private async ValueTask TryOwnReplicaAsync(IShard own, List<CommandOperation> operations, ReadLevel level, CancellationToken until)
+    private ShardRequest RequestOf(
+        CommandCall[] calls, BudgetShare share, ReadLevel level, bool isLong, CommandDeadline? deadline, CancellationToken gone) =>
+        new(calls, share, level, term: 0, isLong, gone)
+        {
+            Outdated = router.Cluster?.Outdated,
+            Parts = Parts,
+            Deadline = deadline,
+            IsRetried = deadline is not null,
+        };
+
+    /// <summary>Returns the calls of operations if all may go straight to this node's replica; else null.</summary>
+    private CommandCall[]? CallsForOwnReplica(List<CommandOperation> operations, ReadLevel level)
     {
         var calls = new CommandCall[operations.Count];
         for (int i = 0; i < calls.Length; i++)
         {
             calls[i] = operations[i].Call!;
-            if (router.RouteOf(operations[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return;
-            if (level == ReadLevel.LinearizableAtAnyMember && UsesLeadersState(calls[i])) return;
-            if (level == ReadLevel.LinearizableAtAnyMember && operations[i].MayBeHeld) return; // the try of an XREAD must end its wake-up
-            if (RequestWire.IsLarge(calls[i])) return;
+            if (router.RouteOf(operations[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return null;
+            if (level == ReadLevel.LinearizableAtAnyMember && UsesLeadersState(calls[i])) return null;
+
+            // The try of an XREAD must end its wake-up.
+            if (level == ReadLevel.LinearizableAtAnyMember && operations[i].MayBeHeld) return null;
+            if (RequestWire.IsLarge(calls[i])) return null;
         }
 
-        ShardResult[] ends = await RunHereAsync(own, operations[0].Permit, calls, level, isLong: false, operations[0].Deadline, until)
-            .ConfigureAwait(false);
+        return calls;
+    }
+
+    /// <summary>Gives operations the results of this node's replica. If an operation stays open, all later ones do (P14).</summary>
+    private static void EndAtOwnReplica(List<CommandOperation> operations, ShardResult[] ends)
+    {
         int handedBack = CommandOperation.DeferHandedBack(operations, ends, out _);
         for (int i = 0; i < handedBack; i++)
         {
@@ -249,8 +266,11 @@ internal sealed class CommandRunner
 
         if (!forwarding.IsCompleted) calls.Cancel(); // a silent leader would hold its call until the deadline
         await forwarding.ConfigureAwait(false);
-        if (own.Status.IsLeaderless && open.FindAll(static one => !one.IsDone) is [_, ..] left)
-            await TryOwnReplicaAsync(own, left, ReadLevel.Stale, default).ConfigureAwait(false);
+        if (!own.Status.IsLeaderless || open.FindAll(static one => !one.IsDone) is not [var head, ..] left) return;
+        if (CallsForOwnReplica(left, ReadLevel.Stale) is not { } stale) return;
+        ShardResult[] ends = await RunHereAsync(own, head.Permit, stale, ReadLevel.Stale, isLong: false, head.Deadline, default)
+            .ConfigureAwait(false);
+        EndAtOwnReplica(left, ends);
 
         bool MayForward() => !calls.IsCancellationRequested && !own.Status.IsLeaderless && mayGoOn();
     }

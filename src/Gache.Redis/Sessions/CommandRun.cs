@@ -37,6 +37,8 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private bool isDeadlineStarted; // by the search for the first command's script, or by the wait for the turn
     private int droppedBytes; // of a forwarded reply that has found no memory
     private long? blockingTimeout; // if the run is one command that may wait for items
+    private long began; // on the host's timer
+    private (IShard Own, List<CommandOperation> Open)? round; // the last request of the general route
     private Func<bool>? mayGoOn;
     private int waits; // how often the connection had waited for the client when the rights were checked
 
@@ -67,8 +69,30 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         return end > first;
     }
 
-    /// <summary>Executes the commands, writes their replies, and gives the run back. Plain reads may be left for the next run.</summary>
-    public ValueTask RunAsync() => isPlain ? RunPlainAsync() : RunRoundsAsync(firstRoundBegan: null);
+    /// <summary>Sends the first request. Call <see cref="EndAsync"/> when the task has completed.</summary>
+    /// <remarks>The connection awaits this request itself, because each async method that waits costs about as much as a command.</remarks>
+    public ValueTask BeginAsync()
+    {
+        began = host.Timer.Now;
+        if (!isPlain) return blockingTimeout is null && NeedsRound() ? BeginRoundAsync() : default;
+        StartDeadline();
+        if (plain.HasWrites) session.Written.AddOwn();
+        return ArmIfWaiting(plain.RunAsync(copying));
+    }
+
+    /// <summary>Executes the rest, writes the replies, and gives the run back. Plain reads may be left for the next run.</summary>
+    public ValueTask EndAsync()
+    {
+        if (!isPlain) return RunRoundsAsync(hasRun: round is not null);
+        bool isUsual = plain.HasGoneWell();
+        if (isUsual) turn.End(hasProgress: true);
+        session.Turns.Costs.ForgetReplies();
+        isUsual = isUsual && (plain.HasWrites || plain.Permit.SurelyHolds);
+        if (!isUsual || (session.Deadline.IsArmed && !session.Deadline.TryDisarm())) return LeaveShortcutAsync();
+        plain.Reply(session, host.Timer.Now - began);
+        session.EndRun();
+        return default;
+    }
 
     /// <summary>Returns the error of an arrived command of this run that was refused when it was planned; else null.</summary>
     public RespError? RefusalOf(int index) => isPlain ? null : commands[index - first].Error;
@@ -86,7 +110,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         commands.Clear();
         plain.Clear();
         ReleaseCopies();
-        (session, turn, hasWrites, blockingTimeout, droppedBytes) = (null!, default, false, null, 0);
+        (session, turn, round, hasWrites, blockingTimeout, droppedBytes) = (null!, default, null, false, null, 0);
         int kept = pool.KeptCommands;
         if (keptOperations.Count > kept) keptOperations.RemoveRange(kept, keptOperations.Count - kept);
         if (commands.Capacity > kept) (operations.Capacity, commands.Capacity, keptOperations.Capacity) = (0, 0, kept);
@@ -170,61 +194,60 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         hasWrites |= command.Row.IsWrite;
     }
 
-    /// <summary>The shortcut. Its commands get operations and join the general route only if something is unusual.</summary>
-    private async ValueTask RunPlainAsync()
+    private void StartDeadline()
     {
-        long began = host.Timer.Now;
         if (!isDeadlineStarted) session.Deadline.Start();
         isDeadlineStarted = false;
-        if (plain.HasWrites) session.Written.AddOwn();
-        await ArmIfWaiting(plain.RunAsync(copying)).ConfigureAwait(false);
-        bool isUsual = plain.HasGoneWell();
-        if (isUsual) turn.End(hasProgress: true);
-        session.Turns.Costs.ForgetReplies();
-        isUsual = isUsual && (plain.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false));
-        if (isUsual && (!session.Deadline.IsArmed || session.Deadline.TryDisarm()))
-        {
-            plain.Reply(session, host.Timer.Now - began);
-            session.EndRun();
-            return;
-        }
+    }
 
+    /// <summary>Gives plain commands their operations, and joins the general route, because something is unusual.</summary>
+    private async ValueTask LeaveShortcutAsync()
+    {
         for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.ReadOptions);
         ReadLevel? again = plain.LevelForItems;
         plain.End(operations);
-        if (!operations[0].IsDone) await ArmIfWaiting(ExecuteAsync(plain.Own, operations, again)).ConfigureAwait(false);
+        if (!operations[0].IsDone) await ExecuteAsync(plain.Own, operations, again).ConfigureAwait(false);
         turn.End(operations[0].Result.ShowsProgress);
         HoldReplies(operations);
-        await RunRoundsAsync(began).ConfigureAwait(false);
+        await RunRoundsAsync(hasRun: true).ConfigureAwait(false);
+    }
+
+    /// <summary>Sends the open operations that may run next, and notes them as the <see cref="round"/>.</summary>
+    private ValueTask BeginRoundAsync()
+    {
+        if ((round = ChooseOperations()) is not ({ } own, { } open)) return default;
+        StartDeadline();
+        bool overtakes = Planted.Is(PlantedFault.WriteOvertakesLocalRead) && host.Router.ReadsAsFollower(own)
+            && open is [{ Command.Row.IsWrite: false }, { Command.Row.IsWrite: true }, ..];
+        return overtakes ? OvertakeAsync(own, open) : SendAsync(own, open, hasWrites ? ReadLevel.Linearizable : session.LevelOfReads(own));
+    }
+
+    /// <summary>A planted fault: executes the first operation, which is a read, after the others.</summary>
+    private async ValueTask OvertakeAsync(IShard own, List<CommandOperation> open)
+    {
+        await ExecuteAsync(own, open[1..], level: null).ConfigureAwait(false);
+        (round, hasWrites) = ((own, open[..1]), false);
+        await SendAsync(own, round.Value.Open, session.LevelOfReads(own)).ConfigureAwait(false);
     }
 
     /// <summary>The general route. A round executes open operations, and writes the replies up to the first that is still open.</summary>
-    /// <param name="firstRoundBegan">When the first round began, if only its replies are left; else null.</param>
-    private async ValueTask RunRoundsAsync(long? firstRoundBegan)
+    /// <param name="hasRun">True if the request of the first round is answered.</param>
+    private async ValueTask RunRoundsAsync(bool hasRun)
     {
         RespWriter reply = session.Reply;
         if (blockingTimeout is { } timeout) // its wait has no deadline, and does not count as slow
         {
             await BlockedClient.RunAsync(session, operations[0], timeout).ConfigureAwait(false);
             HoldReplies(operations);
+            began = host.Timer.Now;
         }
 
-        long began = firstRoundBegan ?? host.Timer.Now;
-        for (bool hasRun = firstRoundBegan is not null; hasRun || NeedsRound(); hasRun = false)
+        for (; hasRun || NeedsRound(); hasRun = false)
         {
-            if (!hasRun && ChooseOperations() is ({ } own, { } open))
+            if (!hasRun) await BeginRoundAsync().ConfigureAwait(false);
+            if (round is ({ } own, { } open))
             {
-                if (!isDeadlineStarted) session.Deadline.Start();
-                isDeadlineStarted = false;
-                if (Planted.Is(PlantedFault.WriteOvertakesLocalRead) && host.Router.ReadsAsFollower(own)
-                    && open is [{ Command.Row.IsWrite: false }, { Command.Row.IsWrite: true }, ..])
-                {
-                    await ArmIfWaiting(ExecuteAsync(own, open[1..], level: null)).ConfigureAwait(false);
-                    (open, hasWrites) = ([open[0]], false);
-                }
-
-                ReadLevel level = hasWrites ? ReadLevel.Linearizable : session.LevelOfReads(own);
-                await ArmIfWaiting(ExecuteAsync(own, open, level)).ConfigureAwait(false);
+                await SettleFirstAsync(own, open).ConfigureAwait(false);
                 HoldReplies(open);
             }
 
@@ -235,15 +258,15 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             if (session.Deadline.IsArmed)
             {
                 if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
-                else while (session.Next < end) EndNext(session.LateOutcomeOf(session.Next), began);
+                else while (session.Next < end) EndNext(session.LateOutcomeOf(session.Next));
             }
 
             reply.BeginMany();
             while (session.Next < end && NextCommand.Operation is null or { IsDone: true })
             {
-                bool isWritten = TryReply(began);
+                bool isWritten = TryReply();
                 if (isWritten && (reply.Unflushed < host.FlushAt || Planted.Is(PlantedFault.SlowReaderNotAwaited))) continue;
-                if (!isWritten) await ReplyInPiecesAsync(began).ConfigureAwait(false);
+                if (!isWritten) await ReplyInPiecesAsync().ConfigureAwait(false);
                 if (reply.Unflushed >= host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
                 await CheckRightsAgainAsync().ConfigureAwait(false);
             }
@@ -281,7 +304,13 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     /// <summary>Executes open operations, or refuses them. At least the first one is done afterwards.</summary>
     private async ValueTask ExecuteAsync(IShard own, List<CommandOperation> open, ReadLevel? level)
     {
-        CommandDeadline deadline = session.Deadline;
+        await SendAsync(own, open, level).ConfigureAwait(false);
+        await SettleFirstAsync(own, open).ConfigureAwait(false);
+    }
+
+    /// <summary>Gives open operations to the runner. All may stay open.</summary>
+    private ValueTask SendAsync(IShard own, List<CommandOperation> open, ReadLevel? level)
+    {
         var options = new RunOptions(mayGoOn ??= MayGoOn)
         {
             Level = level, IsStaleWithoutLeader = !hasWrites && session.AcceptsStaleReads, ReplyMemory = session.ReplyMemory,
@@ -289,8 +318,18 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         };
         long expectedBytes = Math.Max(droppedBytes, ExpectedForwardedBytes(own, open[0]));
         droppedBytes = 0;
-        if (session.ReserveReply(expectedBytes) is null) await host.Runner.RunAsync(own, open, options).ConfigureAwait(false);
-        else await RunWhenMemoryIsFreeAsync(own, open[0], expectedBytes, options).ConfigureAwait(false);
+        return ArmIfWaiting(session.ReserveReply(expectedBytes) is null
+            ? host.Runner.RunAsync(own, open, options)
+            : RunWhenMemoryIsFreeAsync(own, open[0], expectedBytes, options));
+    }
+
+    /// <summary>Follows <see cref="SendAsync"/>. At least the first operation is done afterwards.</summary>
+    private ValueTask SettleFirstAsync(IShard own, List<CommandOperation> open) =>
+        open[0].IsDone && !session.Deadline.HasEndedCalls ? default : ArmIfWaiting(RetryOrFailAsync(own, open));
+
+    private async ValueTask RetryOrFailAsync(IShard own, List<CommandOperation> open)
+    {
+        CommandDeadline deadline = session.Deadline;
 
         // The replies of later commands may fill the memory. They cannot be sent before that of the first one.
         if (!open[0].IsDone && deadline.MayStart())
@@ -340,7 +379,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     }
 
     /// <summary>Writes the next reply. Returns false if it is so large that <see cref="ReplyInPiecesAsync"/> must write it.</summary>
-    private bool TryReply(long began)
+    private bool TryReply()
     {
         (RedisCommand? command, CommandOperation? operation, RespError? error) = NextCommand;
         RespWriter reply = session.Reply;
@@ -352,7 +391,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         CommandOutcome outcome = reply.Errors == errors ? OutcomeOf(operation!.Result)
             : operation is { Result.HasChanged: true } && !isUnknown ? new(CommandOutcomeKind.Failed, error) // a script picks its own text
             : CommandOutcome.OfError(error ?? reply.LastError!, isUnknown);
-        EndNext(outcome, began);
+        EndNext(outcome);
         return true;
 
         bool IsLarge(in ShardResult result) =>
@@ -360,20 +399,20 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     }
 
     /// <summary>Sends a large reply in pieces, so that a slow client needs no copy of it in memory.</summary>
-    private async ValueTask ReplyInPiecesAsync(long began)
+    private async ValueTask ReplyInPiecesAsync()
     {
         ShardResult result = NextCommand.Operation!.Result;
         if (result.Kind == ShardResultKind.Read) session.Reply.BeginBulk(result.Value.Length);
         await session.SendAsync(result.Value).ConfigureAwait(false);
         if (result.Kind == ShardResultKind.Read) session.Reply.Raw("\r\n"u8);
-        EndNext(OutcomeOf(result), began);
+        EndNext(OutcomeOf(result));
     }
 
     private static CommandOutcome OutcomeOf(in ShardResult result) =>
         result.Kind == ShardResultKind.Read ? CommandOutcome.OfRead(result.Answer.Existed)
         : new(CommandOutcomeKind.Done, Reply: result.Value);
 
-    private void EndNext(in CommandOutcome outcome, long began)
+    private void EndNext(in CommandOutcome outcome)
     {
         (RedisCommand? command, CommandOperation? operation, _) = NextCommand;
         session.RunMicroseconds = operation?.Call?.RunMicroseconds ?? 0;

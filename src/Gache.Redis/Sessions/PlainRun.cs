@@ -19,7 +19,7 @@ using Gache.Store.Slots;
 
 namespace Gache.Redis.Sessions;
 
-/// <summary>The shortcut: commands that are all <c>GET</c>s, or all plain writes, go to this node's replica as those of HTTP do.</summary>
+/// <summary>The shortcut: commands that are all <c>GET</c>s, or all plain writes, go to this node's replica as one request.</summary>
 /// <remarks>
 /// Writes need no rehearsal, and large values are not copied. If all goes well, the commands need no <see cref="CommandOperation"/> either,
 /// which would cost more than a read does. Its owner can use the object again.
@@ -33,14 +33,13 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     private const long QuotaMarginBytes = 128L << 20;
 
     private readonly KeyReads reads = new() { IsRetried = true, MostKeptKeys = keptCommands };
-    private Write[] writes = [];
-    private int writeCount;
+    private readonly KeyWrites writes = new() { MostKeptWrites = keptCommands };
     private RedisCommand? only; // the row of all commands, if they have the same name
     private ReadLevel level;
     private int database;
 
     /// <summary>The number of commands that were taken.</summary>
-    public int Count => reads.Count + writeCount;
+    public int Count => reads.Count + writes.Count;
 
     /// <summary>True if the commands write.</summary>
     public bool HasWrites { get; private set; }
@@ -107,7 +106,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     /// <returns>A task that completes on a thread that must not block.</returns>
     public ValueTask RunAsync(BudgetShare copies)
     {
-        if (HasWrites) return WriteAsync();
+        if (HasWrites) return Own.WriteThroughFailoverAsync(Permit, writes);
         reads.Room = copies;
         return Own.ReadAsync(Permit, reads, level);
     }
@@ -115,8 +114,8 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     /// <summary>Returns true if the replica has refused nothing, and all values have the right type and fit into one flush.</summary>
     public bool HasGoneWell()
     {
-        foreach (ref Write write in writes.AsSpan(0, writeCount))
-            if (write.Answer.Refusal is not null) return false;
+        for (int i = 0; i < writes.Count; i++)
+            if (writes[i].Refusal is not null) return false;
 
         for (int i = 0, freeBytes = host.FlushAt; i < reads.Count; i++)
         {
@@ -139,7 +138,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         {
             RedisCommand command = RowOf(all[i]);
             int errors = reply.Errors;
-            if (HasWrites) CommandOperation.ReplyToWrite(command, writes[i].Answer, reply);
+            if (HasWrites) CommandOperation.ReplyToWrite(command, writes[i], reply);
             else if (ReadsDocuments) GetCommands.ReplyWithRoot(reply, all[i], reads[i].Value.Span);
             else StringCommands.ReplyToGet(reply, reads[i].IsFound, reads[i].Value.Span);
             CommandOutcome outcome = reply.Errors > errors ? CommandOutcome.OfError(reply.LastError!)
@@ -167,7 +166,6 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         (Own, Permit) = (null!, null!);
         Forget();
         reads.Clear();
-        if (writes.Length > keptCommands) writes = [];
     }
 
     private static ReadOnlySpan<RespArgs> NextOf(RedisSession session) =>
@@ -208,8 +206,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
             Prefix = key[..^command.Args[1].Length], TtlsRun = Own.Status.FeatureLevel >= FeatureGates.RunningTtls,
         };
         if (plain.Encode(command.Args, options) is not { } encoded) return false;
-        if (writeCount == writes.Length) Array.Resize(ref writes, Math.Max(16, 2 * writeCount));
-        writes[writeCount++].Command = encoded;
+        writes.Add(encoded);
         return true;
     }
 
@@ -217,8 +214,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     private void Forget()
     {
         reads.Begin();
-        writes.AsSpan(0, writeCount).Clear();
-        writeCount = 0;
+        writes.Clear();
     }
 
     /// <summary>Returns true for a string with a head. For documents, returns true for a large one and for another type.</summary>
@@ -239,30 +235,6 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         return operation.IsDone;
     }
 
-    private async ValueTask WriteAsync()
-    {
-#pragma warning disable CA2012 // Each is awaited once, below.
-        using (Own.Gather(onlyWrites: true))
-        {
-            // A full queue refuses a write at once. No later one may be queued then, or the refused one could not be retried (P14).
-            WriteAnswer last = default;
-            foreach (ref Write write in writes.AsSpan(0, writeCount))
-            {
-                bool isFull = last.Refusal is { Code: RefusalCode.Overloaded };
-                write.Running = isFull ? new(last) : Own.WriteThroughFailoverAsync(Permit, write.Command, this);
-                if (write.Running.IsCompletedSuccessfully) write.Running = new(last = write.Running.Result);
-            }
-        }
-#pragma warning restore CA2012
-
-        // Answers usually come in the order of the log. Then only the last write makes this method wait.
-        for (int i = writeCount - 1; i >= 0; i--)
-        {
-            WriteAnswer answer = await writes[i].Running.ConfigureAwait(false);
-            writes[i].Answer = answer;
-        }
-    }
-
     private void EndReads(List<CommandOperation> operations)
     {
         int ended = 0;
@@ -281,16 +253,9 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         for (int i = 0; i < ends.Length; i++)
         {
             operations[i].MakeCall(); // an operation without one counts as a read
-            ends[i] = operations[i].RetryIfBusy(ShardResult.Of(writes[i].Answer));
+            ends[i] = operations[i].RetryIfBusy(ShardResult.Of(writes[i]));
         }
 
         BatchRun.Settle(operations, ends, mayGoElsewhere: true);
-    }
-
-    private struct Write
-    {
-        public byte[] Command;
-        public ValueTask<WriteAnswer> Running;
-        public WriteAnswer Answer;
     }
 }

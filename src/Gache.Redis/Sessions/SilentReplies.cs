@@ -36,7 +36,7 @@ internal static class SilentReplies
         session.Reply.Status(status);
     }
 
-    /// <summary>Does what <see cref="RedisSession.RunNextAsync"/> does, for a client that does not want the next reply.</summary>
+    /// <summary>Begins and ends the next commands of a client that does not want the next reply.</summary>
     public static async ValueTask RunNextAsync(RedisSession session)
     {
         int next = session.Next;
@@ -49,7 +49,8 @@ internal static class SilentReplies
         session.Arrived.RemoveRange(next + 1, later.Count);
         if (skips) session.ReplyMode = ReplyMode.On;
         session.Reply.IsMuted = !isConfirmed;
-        await session.RunNextAsync().ConfigureAwait(false);
+        await session.BeginNextAsync().ConfigureAwait(false);
+        await session.EndNextAsync().ConfigureAwait(false);
         session.Reply.IsMuted = false;
         if (skips && session.Next == next) session.ReplyMode = ReplyMode.Skip; // the session has only looked for a script
         session.Arrived.AddRange(later);

@@ -82,7 +82,8 @@ internal sealed class ClientTracking(RedisSession session)
         RedisCommand? first = session.RowAt(session.Next);
         int next = session.Next;
         if (Tracker is not null) hub.Begin(Tracker);
-        await session.RunUntrackedAsync().ConfigureAwait(false);
+        await session.BeginUntrackedAsync().ConfigureAwait(false);
+        await session.EndNextAsync().ConfigureAwait(false);
         bool keepsChoice = session.Queue is not null || session.Next == next
             || (first == cachingBy && first?.Has(CommandTraits.EndsTransaction) is false);
         if (!keepsChoice) cachingBy = null;

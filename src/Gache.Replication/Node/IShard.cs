@@ -46,8 +46,7 @@ public interface IShard
     bool IsFullFor(long writeBytes);
 
     /// <summary>Call this before several requests, and dispose of the result before awaiting them; see <see cref="Replica.Gather"/>.</summary>
-    /// <param name="onlyWrites">True if all of them are writes.</param>
-    Together Gather(bool onlyWrites = false);
+    Together Gather();
 
     /// <summary>Proposes a command. Completes when the command is applied or refused. Do not change the array after this call; key and value may still be read.</summary>
     /// <remarks>May complete inline on the thread that steps the replica. Code after the await must not block.</remarks>
@@ -57,9 +56,9 @@ public interface IShard
     ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, TermTicket ticket, CancellationToken abandoned);
 
     /// <summary>
-    /// Proposes a command, and waits for its outcome through a failover; see <see cref="Replica.WriteThroughFailoverAsync"/>.
+    /// Proposes a pipeline, and waits for its outcome through a failover; see <see cref="Replica.WriteThroughFailoverAsync"/>.
     /// </summary>
-    ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command, object pipeline);
+    ValueTask WriteThroughFailoverAsync(Permit permit, KeyWrites writes);
 
     /// <summary>Runs commands on the store; see <see cref="Replica.RunAsync"/>.</summary>
     ValueTask RunAsync(Permit permit, StoreRequest request);

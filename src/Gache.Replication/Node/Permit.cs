@@ -21,6 +21,9 @@ public abstract class Permit
     /// </summary>
     public virtual bool IsInDoubt => false;
 
+    /// <summary>True if <see cref="HoldsAsync"/> would return true at once.</summary>
+    public bool SurelyHolds => !IsInDoubt && !Ended.IsCancellationRequested;
+
     /// <summary>True if the login is still valid. If the permit has ended all the same, the user's rights have changed.</summary>
     public virtual bool HasLogin => false;
 }

@@ -8,7 +8,7 @@ namespace Gache.Replication.Proposals;
 /// <param name="bound">The limit on writes, which follows the pace of the batches.</param>
 internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
 {
-    private readonly HashSet<object> heldPipelines = [];
+    private readonly HashSet<KeyWritesOperation> heldPipelines = [];
     private readonly WaitingSince waitingSince = new();
     private readonly Queue<Batch> batches = new(); // not committed yet, in order; never more than there are proposed writes
     private Queue<WriteOperation> waiting = new();

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Gache.Replication.Proposals;
 using Gache.Replication.Waiting;
 
 namespace Gache.Replication.Requests;
@@ -28,8 +29,8 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
     /// <summary>The amount that the collected answers still count in the limits.</summary>
     public RequestLoad Load { get; private set; }
 
-    /// <summary>The number of collected answers.</summary>
-    public int Count => answers.Count;
+    /// <summary>The number of collected answers. Each write of a pipeline counts.</summary>
+    public int Count { get; private set; }
 
     /// <summary>True if something was handed over and not given yet.</summary>
     public bool AreAny => !given.IsEmpty || !afterStep.IsEmpty;
@@ -43,6 +44,13 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
     /// <summary>Adds an operation that has its answer.</summary>
     public void Add(Operation operation)
     {
+        Count++;
+        if (operation is WriteOperation { Pipeline: { } pipeline })
+        {
+            if (!pipeline.CountAnswer()) return;
+            operation = pipeline;
+        }
+
         answers.Add(operation);
         Load = Load.With(operation);
         if (operation is not RequestOperation { Request: var request }) return;
@@ -77,7 +85,7 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
     public void HandOver()
     {
         (long AppliedAt, long ArrivedAt) ofBatch = batch;
-        batch = default;
+        (batch, Count) = (default, 0);
         if (answers.Count == 0) return;
         given.Enqueue(new Given(answers, Load, ofBatch.AppliedAt, ofBatch.ArrivedAt));
         Load = default;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Gache.Replication.Reads;
 
 namespace Gache.Replication.Requests;
 
@@ -122,7 +123,7 @@ public abstract class CallerThread
         for (int i = 0, count = batch.Count; i < count; i++)
         {
             IAnswered request = batch[i];
-            bool isQuick = count <= FewAnswers && request is not RequestOperation { Count: > FewCommands };
+            bool isQuick = count <= FewAnswers && request is not (Operation { Count: > FewCommands } and not KeyReadsOperation);
             if (isQuick || request.Caller is not { } caller || caller == own)
             {
                 request.Complete();

@@ -6,7 +6,7 @@ internal static class OperationPool<T>
 {
     private const int KeptPerThread = 64;
 
-    /// <summary>A socket loop begins the writes of deep pipelines, a few batches at a time.</summary>
+    /// <summary>A socket loop begins the requests of many clients, a few batches at a time.</summary>
     private const int KeptPerLoop = 4_096;
 
     [ThreadStatic]

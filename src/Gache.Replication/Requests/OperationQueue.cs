@@ -7,13 +7,14 @@ internal sealed class OperationQueue
 
     public bool IsEmpty => Volatile.Read(ref latest) is null;
 
-    public void Push(Operation operation)
+    /// <summary>Adds operations. The <see cref="Operation.Next"/> of each but the first must be the one before it.</summary>
+    public void Push(Operation first, Operation last)
     {
         Operation? seen = Volatile.Read(ref latest);
         while (true)
         {
-            operation.Next = seen;
-            Operation? found = Interlocked.CompareExchange(ref latest, operation, seen);
+            first.Next = seen;
+            Operation? found = Interlocked.CompareExchange(ref latest, last, seen);
             if (found == seen) return;
             seen = found;
         }

@@ -174,20 +174,17 @@ public sealed class IndexLimitTests
         room.Tick(5);
         room.Leader.Store.Indexes!.CatchUp();
         Assert.True(room.Leader.Store.Indexes.HoldWrites);
-        (object first, object second) = (new(), new());
         byte[] outside = Command.EncodeSet("outside"u8, "{}"u8);
         outside[0] = (byte)CommandKind.SetDocument;
-        Task<WriteAnswer>[] waiting = [Send(Document(-1), first), Send(Command.EncodeDelete(Key(-1)), first)];
-        Task<WriteAnswer>[] passing =
-            [Send(outside, second), Send(Command.EncodeSet("a"u8, "b"u8), second), leader.WriteAsync(Command.EncodeDelete("a"u8)).AsTask()];
+        Task<WriteAnswer[]> waiting = room.Leader.WritePipelineAsync(Document(-1), Command.EncodeDelete(Key(-1)));
+        Task<WriteAnswer[]> passing = room.Leader.WritePipelineAsync(outside, Command.EncodeSet("a"u8, "b"u8));
+        Task<WriteAnswer> single = leader.WriteAsync(Command.EncodeDelete("a"u8)).AsTask();
 
-        Assert.All(room.Answered(passing), static answer => Assert.Null(answer.Refusal));
-        Assert.DoesNotContain(waiting, static write => write.IsCompleted);
+        Assert.All([.. room.Answered(passing), room.Answered(single)], static answer => Assert.Null(answer.Refusal));
+        Assert.False(waiting.IsCompleted);
         room.Leader.HoldsOtherThreads = false;
         Assert.True(room.Answered(waiting)[1].Existed);
         Assert.All(room.Answered(bulk), static answer => Assert.Null(answer.Refusal));
-
-        Task<WriteAnswer> Send(byte[] command, object pipeline) => leader.WriteThroughFailoverAsync(command, pipeline).AsTask();
     }
 
     [Theory]

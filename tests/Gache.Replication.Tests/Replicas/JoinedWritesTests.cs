@@ -20,8 +20,8 @@ public sealed class JoinedWritesTests
         var ends = new Ends();
         leader.Store.Observe(ends);
 
-        WriteAnswer[] answers = room.Answered(WriteTogether(
-            leader, Set("a", 1), Command.EncodeDelete("none"u8), Set("a", 2), Set("a", 3_000), Command.EncodeDelete("a"u8), Set("b", 4)));
+        WriteAnswer[] answers = room.Answered(leader.WritePipelineAsync(
+            Set("a", 1), Command.EncodeDelete("none"u8), Set("a", 2), Set("a", 3_000), Command.EncodeDelete("a"u8), Set("b", 4)));
 
         Assert.Equal((ulong)entries, leader.Core.LastIndex - index);
         Assert.Equal([1ul, 1, 2, 3, 4, 5], answers.Select(answer => answer.Revision - revision));
@@ -37,7 +37,7 @@ public sealed class JoinedWritesTests
         Seat leader = room.Leader;
         ulong revision = leader.Store.Revision;
         room.Loses = (_, to, _) => to == leader;
-        Task<WriteAnswer>[] writes = WriteTogether(leader, [.. Enumerable.Range(0, 20).Select(static i => Set($"k{i % 10}", i))]);
+        Task<WriteAnswer[]> writes = leader.WritePipelineAsync([.. Enumerable.Range(0, 20).Select(static i => Set($"k{i % 10}", i))]);
         room.Until("another node leads", () => !leader.Leads && room.Seats.Exists(static seat => seat.Leads));
         room.Loses = static (_, _, _) => false;
 
@@ -49,12 +49,6 @@ public sealed class JoinedWritesTests
     }
 
     private static byte[] Set(string key, int valueBytes) => Command.EncodeSet(Encoding.ASCII.GetBytes(key), new byte[valueBytes]);
-
-    private static Task<WriteAnswer>[] WriteTogether(Seat leader, params byte[][] commands)
-    {
-        using (leader.Replica.Gather())
-            return Array.ConvertAll(commands, command => leader.Replica.WriteThroughFailoverAsync(command, commands).AsTask());
-    }
 
     private sealed class Ends : IChangeObserver
     {

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Primitives;
 using Gache.Replication.Reads;
+using Gache.Replication.Requests;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Xunit;
@@ -74,6 +75,33 @@ public sealed class KeyReadsTests
         Assert.Equal(RefusalCode.NotServed, reads[0].Refusal?.Code);
         Assert.Null(reads[1].Refusal);
         Assert.Equal((1, 1), (replica.Counters.Reads, replica.Counters.Refusals));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Held_reads_share_the_step_of_the_last_client_or_get_one_at_the_end(bool doesLastRead)
+    {
+        using Room room = Room.OfVoters(1), other = Room.OfVoters(1);
+        long rounds = room.Leader.Replica.Counters.ReadRounds;
+        HeldReads.Begin();
+        Task[] held = [ReadAsync(room), ReadAsync(room)];
+        bool isOtherAnswered = ReadAsync(other).IsCompleted; // a thread holds the reads of one replica only
+        HeldReads.BeginLast();
+        bool isLastAnswered = doesLastRead && ReadAsync(room).IsCompleted;
+        int answeredBeforeEnd = held.Count(static read => read.IsCompleted);
+        HeldReads.End();
+
+        Assert.Equal((true, doesLastRead, doesLastRead ? 2 : 0), (isOtherAnswered, isLastAnswered, answeredBeforeEnd));
+        Assert.All(held, static read => Assert.True(read.IsCompleted));
+        Assert.Equal(rounds + 1, room.Leader.Replica.Counters.ReadRounds);
+
+        static Task ReadAsync(Room at)
+        {
+            var reads = new KeyReads();
+            Add(reads, "k");
+            return at.Leader.Replica.ReadAsync(reads, ReadLevel.Linearizable).AsTask();
+        }
     }
 
     /// <summary>Otherwise a few clients with long pipelines could let the replica work on millions of keys in one step (P10).</summary>

@@ -102,27 +102,42 @@ public sealed class OrderOfWritesTests
         Assert.Equal("2", Encoding.UTF8.GetString(value.Bytes));
     }
 
+    /// <summary>P14: a write that entered behind a refused one would overtake its retry.</summary>
     [Fact]
-    public void Writes_that_were_gathered_during_a_sync_are_answered_in_their_order_even_if_it_ends_meanwhile()
+    public void A_pipeline_enters_the_queue_whole_or_not_at_all_and_frees_its_places()
     {
-        using Room room = Room.OfVoters(3);
+        using Room room = Room.With(voters: 1, Room.ReplicaSizes with { MaxQueuedRequests = 64, LeastQueuedRequests = 64 });
         Seat leader = room.Leader;
-        leader.HoldsLog = true;
-        Task<WriteAnswer> earlier = Write(leader, "0"); // its sync runs on
-        Task<WriteAnswer> first, second;
-        using (leader.Replica.Gather(onlyWrites: true))
+        for (int round = 0; round < 3; round++)
         {
-            first = Write(leader, "1");
+            ulong revision = leader.Store.Revision;
+            leader.HoldsLog = true;
+            Task<WriteAnswer[]> first = Send(40), refused = Send(9), last = Send(8);
+            Assert.All(room.Answered(refused), static answer => Assert.Same(Refusal.QueueIsFull, answer.Refusal));
+            Assert.False(first.IsCompleted || last.IsCompleted);
             leader.HoldsLog = false;
-            Assert.Null(room.Answered(earlier).Refusal);
-            Assert.Null(room.Answered(first).Refusal);
-            second = Write(leader, "2"); // no sync is left whose end could take it
+            WriteAnswer[] answers = [.. room.Answered(first), .. room.Answered(last)];
+            Assert.Equal(Enumerable.Range(1, 48).Select(i => revision + (ulong)i), answers.Select(static answer => answer.Revision));
         }
 
-        Assert.Null(room.Answered(second).Refusal);
-        Assert.True(room.Answered(first).Revision < room.Answered(second).Revision);
-        Assert.True(leader.Store.TryGet("k"u8, out Store.ValueRef value));
-        Assert.Equal("2", Encoding.UTF8.GetString(value.Bytes));
+        Task<WriteAnswer[]> Send(int writes) =>
+            leader.WritePipelineAsync([.. Enumerable.Range(0, writes).Select(static _ => Command.EncodeSet("k"u8, "v"u8))]);
+    }
+
+    [Fact]
+    public void A_pipeline_is_answered_after_its_last_batch_and_each_write_has_its_own_answer()
+    {
+        using Room room = Room.With(voters: 1, Room.ReplicaSizes with { MaxBatchEntries = 2 });
+        var writes = new KeyWrites();
+        foreach (int count in new[] { 7, 2, 7 })
+        {
+            ulong revision = room.Leader.Store.Revision;
+            for (int i = 0; i < count; i++) writes.Add(i % 2 == 0 ? Command.EncodeDelete("none"u8) : Command.EncodeSet("k"u8, "v"u8));
+            Task answered = room.Leader.Replica.WriteThroughFailoverAsync(writes).AsTask();
+            room.Until("the pipeline is answered", () => answered.IsCompleted);
+            for (int i = 0; i < count; i++) Assert.Equal((null, revision + (ulong)((i + 1) / 2)), (writes[i].Refusal, writes[i].Revision));
+            writes.Clear();
+        }
     }
 
     private static Task<WriteAnswer> Write(Seat at, string value) => at.Replica.WriteAsync(Command.EncodeSet("k"u8, Encoding.UTF8.GetBytes(value))).AsTask();

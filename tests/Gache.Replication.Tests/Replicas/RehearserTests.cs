@@ -130,12 +130,12 @@ public sealed class RehearserTests
         room.Tick(5);
         room.Loses = (from, to, _) => from == old || to == old;
         Task<Refusal?> answer = new Grow { Changes = changes }.RunAtAsync(old);
-        Task<WriteAnswer> plain = old.Replica.WriteThroughFailoverAsync(Command.EncodeSet(Key, "x"u8), pipeline: this).AsTask();
+        Task<WriteAnswer[]> plain = old.WritePipelineAsync(Command.EncodeSet(Key, "x"u8));
         room.Until("another leads", () => room.Seats.Any(seat => seat != old && seat.Leads && seat.Core.HasCommittedInTerm));
         Assert.False(answer.IsCompleted || plain.IsCompleted);
         room.Loses = static (_, _, _) => false;
         Assert.Equal(changes ? RefusalCode.Superseded : RefusalCode.NotLeader, room.Answered(answer)?.Code);
-        Assert.Equal(RefusalCode.Superseded, room.Answered(plain).Refusal?.Code);
+        Assert.Equal(RefusalCode.Superseded, room.Answered(plain)[0].Refusal?.Code);
         Assert.All(room.Seats, seat => Assert.Null(LengthAt(seat)));
     }
 
@@ -147,11 +147,11 @@ public sealed class RehearserTests
         room.Tick(5);
         room.Loses = (_, to, _) => to == old;
         Task<Refusal?> answer = new Grow().RunAtAsync(old);
-        Task<WriteAnswer> plain = old.Replica.WriteThroughFailoverAsync(Command.EncodeSet("other"u8, "x"u8), pipeline: this).AsTask();
+        Task<WriteAnswer[]> plain = old.WritePipelineAsync(Command.EncodeSet("other"u8, "x"u8));
         room.Until("another leads", () => !old.Leads && room.Seats.Any(seat => seat.Leads && seat.Core.HasCommittedInTerm));
         room.Loses = static (_, _, _) => false;
         Assert.Null(room.Answered(answer));
-        Assert.Null(room.Answered(plain).Refusal);
+        Assert.Null(room.Answered(plain)[0].Refusal);
         Assert.Equal(1, LengthAt(old));
     }
 

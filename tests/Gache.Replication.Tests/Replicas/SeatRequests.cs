@@ -1,3 +1,4 @@
+using Gache.Replication.Proposals;
 using Gache.Replication.Requests;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -10,5 +11,14 @@ internal static class SeatRequests
     {
         await seat.Replica.RunAsync(request).ConfigureAwait(false);
         return request.Refusal;
+    }
+
+    /// <summary>Sends plain writes as the pipeline of a Redis client, and returns their answers.</summary>
+    public static async Task<WriteAnswer[]> WritePipelineAsync(this Seat seat, params byte[][] commands)
+    {
+        var writes = new KeyWrites();
+        Array.ForEach(commands, writes.Add);
+        await seat.Replica.WriteThroughFailoverAsync(writes).ConfigureAwait(false);
+        return [.. Enumerable.Range(0, writes.Count).Select(i => writes[i])];
     }
 }

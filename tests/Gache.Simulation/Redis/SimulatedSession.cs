@@ -92,7 +92,8 @@ internal sealed class SimulatedSession : IClientConnection
         session.Arrived.AddRange(pipeline);
         for (session.Next = 0; session.Next < session.Arrived.Count && !(HasLeft && session.IsEnding);)
         {
-            await session.RunNextAsync().ConfigureAwait(false);
+            await session.BeginNextAsync().ConfigureAwait(false);
+            await session.EndNextAsync().ConfigureAwait(false);
             if (session.Reply.Unflushed >= node.Host.FlushAt) await FlushAsync().ConfigureAwait(false);
             if (session is { IsEnding: true, Subscriber: not null }) Abort(); // it cannot know its subscriptions
         }
