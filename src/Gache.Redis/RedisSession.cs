@@ -42,6 +42,7 @@ internal sealed class RedisSession : IDisposable
     private readonly RedisLogin login;
     private CommandRun? run; // only while commands on keys run
     private ClientTracking? tracking;
+    private WorkerCredit? credit;
     private IDisposable? publishersHold;
     private Script? foundScript; // for the next command; the cache may have no memory for it
 
@@ -188,8 +189,10 @@ internal sealed class RedisSession : IDisposable
         SplitsMset = IsStandalone || host.Settings.RedisMode == RedisMode.Standalone,
     };
 
-    /// <summary>Counts what the connection has taken out of the keys of <c>--overflow</c>.</summary>
-    public WorkerCredit Credit { get; set; } = new();
+    /// <summary>What the limits know about the connection and its client. Another login begins with a new one.</summary>
+    public WorkerCredit Credit { get => credit ??= new(Client, host.Node.Commands.Pops); set => credit = value; }
+
+    private ulong Client => WorkerCredit.ClientOf(Details.Host?.Unmapped().ToString(), login.Owner);
 
     /// <summary>The options of the client's own commands, unless they block. Those that only read may use a lease.</summary>
     public CallOptions ReadOptions => Options with { MayUseLease = MayUseAnyLease };
@@ -457,12 +460,13 @@ internal sealed class RedisSession : IDisposable
     /// </remarks>
     public void FollowLogin()
     {
+        if (credit is not null && credit.Client != Client) credit = null;
         ApplicationCounters? next = Application == 0 ? null : host.Node.Usage.CountersOf(Application);
         if (next == Usage) return;
         Usage?.CountConnection(-1);
         (Usage = next)?.CountConnection(1);
         (Turns.Application, Monitor, Sync) = (Application, null, default);
-        (Database, IsReadOnly, Details.Name, Credit) = (0, false, "", new());
+        (Database, IsReadOnly, Details.Name) = (0, false, "");
         Written.Clear();
         tracking?.TurnOff();
         EndTransaction();

@@ -203,7 +203,7 @@ public enum AlarmCode
     /// <summary>This node has given up a search index, usually for lack of memory.</summary>
     IndexFailed,
 
-    /// <summary>Producers of the keys of <c>--overflow</c> are refused, for memory or disk space.</summary>
+    /// <summary>A limit refuses the writes to a big group of keys.</summary>
     BacklogFull,
 
     /// <summary>The search indexes use over 85 % of their limit.</summary>

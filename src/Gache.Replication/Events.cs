@@ -111,6 +111,10 @@ internal static partial class Events
         Message = "the store has reached 80 % of --max-memory, so the least recently used keys that match --evict {Keys} are evicted")]
     public static partial void Evicts(this ILogger log, CacheKeys keys);
 
+    [LoggerMessage(EventId = 199, Level = LogLevel.Information,
+        Message = "the application {Name} has reached 90 % of its quota, so its least recently used keys that match {Keys} are evicted")]
+    public static partial void EvictsForQuota(this ILogger log, string? name, CacheKeys keys);
+
     [LoggerMessage(EventId = 193, Level = LogLevel.Information,
         Message = "{Deletion} began at {Date}. To get this shard's keys back: gache import --as-of {Place}{Selection} --at {Address}")]
     public static partial void DeletionBegan(

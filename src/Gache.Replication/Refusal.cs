@@ -80,11 +80,14 @@ public enum LimitCause : byte
     /// <summary>The application is at its quota, and eviction will soon make space.</summary>
     AwaitsEviction,
 
-    /// <summary>The keys in <c>--overflow</c> have reached their share of the memory.</summary>
+    /// <summary>The keys in <c>--overflow</c> have reached their share of the memory. Only version 0.8.0 sends this.</summary>
     Backlog,
 
     /// <summary>The search indexes have reached their memory limit.</summary>
     Indexes,
+
+    /// <summary>The application has reached its quota.</summary>
+    Quota,
 }
 
 /// <summary>An answer without a result. It is a value, not an exception, because exceptions are for faults.</summary>
@@ -100,18 +103,14 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
     /// <summary>The limit that was reached.</summary>
     public LimitCause Cause { get; init; }
 
-    /// <summary>The refusal of a producer whose backlog has reached its share of the memory.</summary>
-    public static Refusal BacklogMemoryFull { get; } = new(
-        RefusalCode.MemoryFull,
-        "keys in --overflow cannot grow, because other keys need the rest of the memory. Let the workers catch up, or raise --max-memory")
-    {
-        Cause = LimitCause.Backlog,
-    };
+    /// <summary>The refusal of a write that finds the store below its limit, but does not fit.</summary>
+    public static Refusal WouldPassLimit { get; } =
+        new(RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-memory");
 
-    /// <summary>The refusal of a producer whose backlog has reached its share of a disk.</summary>
+    /// <summary>The refusal of a write that grows the data while a drain needs the rest of a disk.</summary>
     public static Refusal BacklogDiskFull { get; } = new(
         RefusalCode.DiskFull,
-        "keys in --overflow cannot grow, because the disk of a voter is nearly full. Let the workers catch up, or free some disk space");
+        "these keys cannot grow, because the disk of a voter is nearly full. Let the workers catch up, or free some disk space");
 
     /// <summary>The refusal for a full queue. It has an instance of its own, because there may be more of these than of all other answers together.</summary>
     public static Refusal QueueIsFull { get; } = new(
@@ -136,7 +135,10 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
     private static Refusal QuotaFull { get; } = new(
         RefusalCode.MemoryFull,
         "the application has reached its memory quota. Reads and deletes still work. "
-        + "Delete keys, or ask the operator to raise the quota (gache app set --memory)");
+        + "Delete keys, or ask the operator to raise the quota (gache app set --memory)")
+    {
+        Cause = LimitCause.Quota,
+    };
 
     /// <summary>The client's node repeats such a command, so only its own application waits.</summary>
     public static Refusal AwaitsEviction { get; } =
@@ -145,10 +147,9 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
             Cause = LimitCause.AwaitsEviction,
         };
 
-    /// <summary>Returns the refusal at a quota, or at a limit of <c>--overflow</c> or of the indexes; null for any other end.</summary>
+    /// <summary>Returns the refusal at a quota, or at the limit of the disk or of the indexes; null for any other end.</summary>
     public static Refusal? OfLimit(CommandEnd end) => end switch
     {
-        CommandEnd.NoBacklogMemory => BacklogMemoryFull,
         CommandEnd.NoBacklogDisk => BacklogDiskFull,
         CommandEnd.NoIndexSpace => IndexesFull,
         CommandEnd.NoQuota => QuotaFull,

@@ -91,6 +91,9 @@ public sealed record ReplicaStatus
     /// reserve are left to the clients of the slots that are here.</summary>
     public required bool HasRoomForSlots { get; init; }
 
+    /// <summary>True if the store has almost reached a limit, which then needs to know the client of each write.</summary>
+    public bool IsAtLimit { get; init; }
+
     /// <summary>The node's id.</summary>
     public required NodeId Node { get; init; }
 

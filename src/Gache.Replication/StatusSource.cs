@@ -52,7 +52,7 @@ internal sealed class StatusSource(
     private Alarm? quotaAlarm;
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
-    private (Alarm? Alarm, string Prefixes, string Applications) backlog = (null, "", "");
+    private (Alarm[] Alarms, bool IsAtLimit, string Prefixes, string Applications) backlog = ([], false, "", "");
     private (long ListedBytes, long ColdBytes, long Reads) overflow;
     private (Alarm? Alarm, long LimitBytes) indexSpace;
     private long? leaderLostTick; // when this replica noticed the loss, so a pause of its process does not count
@@ -88,8 +88,8 @@ internal sealed class StatusSource(
             totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
             figures = (store.Revision, store.UserKeyCount, store.Bytes, store.FeatureLevel);
             isMemoryFull = space.IsFull && state.Evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
-            (string prefixes, string largest) = IsMemoryLow(store.Bytes, SpaceOfShard) ? space.Backlog.DescribeLargest() : ("", "");
-            backlog = (space.Backlog.Alarm, prefixes, largest);
+            (string prefixes, string largest) = space.Backlog.Look(isLow: IsMemoryLow(store.Bytes, SpaceOfShard));
+            backlog = (space.Backlog.DescribeAlarms(), space.Backlog.IsAtLimit, prefixes, largest);
             indexSpace = (space.Indexes.Alarm, Math.Min(space.Indexes.LimitBytes, space.MemoryBoundBytes));
             overflow = (store.Cold.ListedBytes, store.Cold.Bytes, store.Cold.BlockingReads);
             (databases, applications) = (store.DatabaseSizes(), store.ApplicationSizes());
@@ -174,6 +174,7 @@ internal sealed class StatusSource(
             WaitingRequests = waits.Count,
             Alarms = [.. DescribeAlarms()],
             HasRoomForSlots = space.HasRoomForSlots,
+            IsAtLimit = backlog.IsAtLimit,
             MayServe = members.Own.NotServing is null && !state.IsStopping && !state.HasEnded && overdueLoan.Alarm is null
                 && !FollowsOldLeader && !members.SecondVoter.IsAwaited,
         };
@@ -302,7 +303,7 @@ internal sealed class StatusSource(
             yield return memory with { Text = text, KeyDetail = backlog.Prefixes };
         }
 
-        if (backlog.Alarm is { } ofBacklog && !shard.IsMemoryFull && !space.IsLow) yield return ofBacklog;
+        foreach (Alarm ofBacklog in backlog.Alarms) yield return ofBacklog;
         if (quotaAlarm is not null) yield return quotaAlarm;
         if (space.Answers.Alarm is { } answers) yield return answers;
     }
@@ -342,9 +343,6 @@ internal sealed class StatusSource(
     private Alarm? DescribeMemory(long usedBytes, ShardSpace shard)
     {
         if (!IsMemoryLow(usedBytes, shard)) return null;
-        string ofQueues = state.Settings.Values.Overflow is null
-            ? ". If a job queue has piled up, list its keys in --overflow, so that other keys keep some memory"
-            : "";
         string limit = ByteSize.Describe(shard.LimitBytes);
         string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
         string ofIndexes = store.Indexes?.Bytes is > 0 and long bytes ? $"Search indexes use {ByteSize.Describe(bytes)}. " : "";
@@ -353,11 +351,10 @@ internal sealed class StatusSource(
             ? new Alarm(
                 AlarmCode.MemoryFull,
                 $"writes are refused now: the store has reached its memory limit of {limit}. "
-                + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise --max-memory with CONFIG SET maxmemory"
-                + ofQueues)
+                + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise --max-memory with CONFIG SET maxmemory")
             : new Alarm(
                 AlarmCode.MemoryLow,
                 $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its memory limit of {limit}. "
-                + $"{ofIndexes}Writes will fail at the limit. Delete keys, or raise --max-memory with CONFIG SET maxmemory{ofQueues}");
+                + $"{ofIndexes}Writes will fail at the limit. Delete keys, or raise --max-memory with CONFIG SET maxmemory");
     }
 }

@@ -29,6 +29,10 @@ public static class KeyMemory
     /// <summary>Returns the memory of an item, given the lengths of its key in the tree and of its value.</summary>
     public static long OfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.ItemHeadBytes + keyBytes + valueBytes;
 
+    /// <summary>Returns the memory of a stored key with its items, as its record alone tells it. That leaves the expiry of fields out.</summary>
+    internal static long OfRecord(BlockRecord record) =>
+        OfKey(record.Key.Length, record.ValueLength, record.Expires) + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
+
     /// <summary>Returns the memory of a stored key with its items.</summary>
     internal static long Of(SlotTable table, int slot, BlockRecord record)
     {

@@ -17,6 +17,9 @@ public sealed partial class KeyValueStore
     /// <summary>The options of the applications, from <see cref="Settings"/>.</summary>
     public ApplicationTable Applications { get; private set; } = ApplicationTable.None;
 
+    /// <summary>The sizes of the groups of keys, while a limit is near.</summary>
+    public Backlogs.GroupCensus Groups => table.Groups;
+
     private UInt128 ChecksumOfSettings => encodedSettings.IsEmpty ? UInt128.Zero : XxHash128.HashToUInt128(encodedSettings.Span);
 
     private ApplyResult ApplySettings(in CommandView view)

@@ -8,144 +8,152 @@ using Xunit;
 
 namespace Gache.Commands.Tests;
 
-/// <summary>With <c>--overflow</c>, producers are refused before workers, and workers before other keys (P10).</summary>
+/// <summary>A limit refuses its cause first: producers before workers, and workers before other keys (P10).</summary>
 public sealed class BacklogTests : IDisposable
 {
-    private const long LimitBytes = 100 << 20;
-
-    private static readonly CacheKeys Listed = CacheKeys.ParseOverflow("{q}:,db1", out _)!;
+    private const long LimitBytes = 2_500_000;
+    private const string Push = "RPUSH {q}:long MEDIUM";
 
     private readonly TestKeys keys = new();
 
+    /// <summary>The list long, the sorted set schedule, the stream, the hashes job: and the strings session: are big.</summary>
     public BacklogTests()
     {
-        keys.Play("RPUSH {q}:wait a b c => :3 | RPUSH {q}:active d => :1 | RPUSH {q}other e => :1 | XADD {q}:events 1 e added => 1-0");
+        keys.Play("RPUSH {q}:wait a b c => :3 | RPUSH {q}:active d => :1 | XADD {q}:events 1 e added => 1-0");
         keys.Play("HSET {q}:meta paused 1 name mail => :2 | HSET {q}:state name enqueued => :1");
         for (int i = 1; i <= 200; i++)
         {
-            foreach (string line in new[] { $"RPUSH {{q}}:long {i}", $"XADD {{q}}:stream {i} e added", $"ZADD {{q}}:retry {i} {i}" })
-                keys.Ask(line);
-
-            keys.Ask($"ZADD {{q}}:schedule {i} {i}");
+            Run($"RPUSH {{q}}:long MEDIUM | XADD {{q}}:stream {i} e MEDIUM | ZADD {{q}}:schedule {i} {i}:MEDIUM", percent: 10);
+            Run($"HSET {{q}}:job:{i} data MEDIUM | SET session:{i} MEDIUM", percent: 10);
         }
+
+        keys.Ask("XGROUP CREATE {q}:stream workers 0");
+        keys.Store.Groups.Want(GroupCensus.AllKeys);
+        keys.Store.Groups.Sample();
     }
 
     public void Dispose() => keys.Dispose();
 
     [Theory]
-    [InlineData("LPUSH {q}:wait LARGE", 85)]
-    [InlineData("SET {q}:job LARGE", 85)]
-    [InlineData("LPUSH {q}:long small", 85)]
-    [InlineData("LPUSH {q}:long small | EXPIRE {q}:long 60", 85)]
-    [InlineData("ZADD {q}:schedule 1 small", 85)]
-    [InlineData("XADD {q}:stream * e small", 85)]
-    [InlineData("HSET {q}:1 data LARGE | LPUSH {q}:long 1 | XADD {q}:stream MAXLEN 200 * e added", 85)] // a producer of BullMQ
-    [InlineData("HSET {q}:1 data LARGE | LPUSH {q}:wait 1 | XADD {q}:events MAXLEN 1 * e added", 87)]
-    [InlineData("SET {q}:job LARGE EX 60", 87)]
-    [InlineData("HSET {q}:1 data LARGE | HEXPIRE {q}:1 60 FIELDS 1 data | LPUSH {q}:wait 1", 87)]
-    [InlineData("XADD {q}:events * e LARGE | XDEL {q}:events 1-0", 87)]
-    [InlineData("SET {q}:result MEDIUM EX 900", 90)]
-    [InlineData("HSET {q}:1 progress MEDIUM | XADD {q}:stream * e progress", 90)]
-    [InlineData("ZADD {q}:started 1 a | HSET {q}:worker job a | EXPIRE {q}:worker 60", 94)] // a worker of RQ begins a job
-    [InlineData("LPUSH {q}:wait small", 94)]
-    [InlineData("HSET {q}:meta version 5", 94)] // a worker of BullMQ starts
-    [InlineData("SET {q}:lock token PX 30000", 94)]
-    [InlineData("HDEL {q}:meta paused | ZADD {q}:marker 0 0 | XADD {q}:stream * e resumed", 95)]
-    [InlineData("LREM {q}:active 1 d | HSET {q}:1 stacktrace LARGE | LPUSH {q}:long d", 95)] // BullMQ retries a job
-    [InlineData("DEL {q}:state | HSET {q}:state name processing server MEDIUM", 95)] // Hangfire begins a job
-    [InlineData("ZADD {q}:unacked_index 1 tag | HSET {q}:unacked tag LARGE", 95)] // Celery keeps a popped job
-    [InlineData("ZADD {q}:retry 1 MEDIUM", 95)] // Sidekiq keeps a failed job
-    [InlineData("ZADD {q}:rq:wip:mail 1 a | HSET {q}:rq:job:a status started", 95)] // RQ begins a job in a forked child
-    [InlineData("LPUSH {q}:queue:retry LARGE", 85)]
-    [InlineData("RPUSH {q}:queue:mail SIDEKIQ SIDEKIQ", 95)] // Sidekiq puts jobs back, through any connection of its pool
-    [InlineData("LPUSH {q}:queue:mail SIDEKIQ", 85)]
-    [InlineData("RPUSH {q}:queue:mail LARGE", 85)]
-    [InlineData("RPUSH {q}:archive SIDEKIQ", 85)]
-    [InlineData("RPUSH {q}:resque:queue:chat RESQUE", 85)]
-    [InlineData("HSET {q}:job:7 args small | EXPIRE {q}:job:7 60", 85)] // Hangfire stores a job, and enqueues it later
-    [InlineData("HSET {q}:job:7:state name enqueued", 94)]
-    public void A_command_is_refused_from_the_share_that_its_effects_deserve(string commands, int percent)
+    [InlineData("LPUSH {q}:long small", 100, 108)]
+    [InlineData("LPUSH {q}:long small | EXPIRE {q}:long 60", 100, 108)]
+    [InlineData("LPUSH {q}:long MEDIUM | LTRIM {q}:wait 0 0", 100, 117)]
+    [InlineData("XADD {q}:stream * e small", 100, 108)]
+    [InlineData("ZADD {q}:schedule 1 small", 100, 117)]
+    [InlineData("ZADD {q}:schedule 1 MEDIUM | ZREMRANGEBYRANK {q}:schedule 5 5 | ZADD {q}:schedule 1 b:MEDIUM", 100, 117)]
+    [InlineData("HSET {q}:job:900 data MEDIUM | LPUSH {q}:wait 900 | XADD {q}:events MAXLEN 1 * e added", 100, 108)]
+    [InlineData("HSET {q}:job:1 progress 5 | XADD {q}:stream * e progress", 100, 117)]
+    [InlineData("XREADGROUP GROUP workers a COUNT 1 STREAMS {q}:stream > | XADD {q}:stream * e MEDIUM e MEDIUM", 100, 108)]
+    [InlineData("XACK {q}:stream workers 1-0 | XADD {q}:stream * e small", 100, 108)]
+    [InlineData("HSET {q}:job:900 data small", 105, 117)]
+    [InlineData("SET session:900 small EX 60", 105, 117)]
+    [InlineData("APPEND session:1 more", 105, 117)]
+    [InlineData("LPUSH {q}:wait small", 125, 125)]
+    [InlineData("ZADD {q}:workers 1 a | HSET {q}:worker:7 job a | EXPIRE {q}:worker:7 60", 125, 125)]
+    [InlineData("HSET {q}:job:1 started now", 125, 125)]
+    [InlineData("SET {q}:job:1:lock token PX 30000", 125, 125)]
+    [InlineData("SET mutex token", 125, 125)]
+    [InlineData("EXPIRE {q}:long 60", 125, 125)]
+    [InlineData("LREM {q}:active 1 d | LPUSH {q}:long MEDIUM", 125, 125)]
+    [InlineData("DEL {q}:state | SET session:900 MEDIUM", 125, 125)]
+    [InlineData("XDEL {q}:events 1-0 | LPUSH {q}:long MEDIUM", 125, 125)]
+    [InlineData("RPOPLPUSH {q}:wait {q}:active | SET {q}:result MEDIUM | SET {q}:other MEDIUM", 125, 125)]
+    public void A_write_is_refused_from_the_ceiling_of_its_row(string commands, int ofProducer, int ofWorker)
     {
-        Assert.Equal(CommandEnd.NoBacklogMemory, Run(commands, percent));
-        Assert.Equal(CommandEnd.Done, Run(commands, percent - 1));
+        foreach ((bool hasPopped, int percent) in new[] { (false, ofProducer), (true, ofWorker) })
+        {
+            using var own = new BacklogTests();
+            own.keys.Credit = new WorkerCredit { HasPopped = hasPopped, OverdraftBytes = int.MaxValue };
+            Assert.Equal((hasPopped, CommandEnd.NoSpace), (hasPopped, own.Run(commands, percent)));
+            Assert.Equal((hasPopped, CommandEnd.Done), (hasPopped, own.Run(commands, percent - 1)));
+        }
     }
 
     [Theory]
-    [InlineData("SET session LARGE")]
     [InlineData("RPOP {q}:wait")]
-    [InlineData("EXPIRE {q}:meta 60")]
-    [InlineData("RPOPLPUSH {q}:wait {q}:active | SET {q}:lock token PX 30000")]
-    [InlineData("XGROUP CREATE {q}:events workers 0 | XREADGROUP GROUP workers one STREAMS {q}:events >")]
-    [InlineData("LPOP {q}other | LPUSH {q}:wait e")]
-    public void Other_keys_and_the_taking_of_jobs_have_only_the_usual_limit(string commands) =>
-        Assert.Equal(CommandEnd.Done, Run(commands, percent: 99));
+    [InlineData("SET session:1 small")]
+    [InlineData("RPOPLPUSH {q}:long {q}:active | SET {q}:lock token PX 30000")]
+    [InlineData("XREADGROUP GROUP workers one STREAMS {q}:stream >")]
+    public void A_move_and_a_write_that_does_not_grow_always_pass(string commands) =>
+        Assert.Equal(CommandEnd.Done, Run(commands, percent: 300));
 
     [Theory]
-    [InlineData("LPUSH {q}:long small", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
-    [InlineData("LPUSH {q}:long small | EXPIRE {q}:long 60", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
-    [InlineData("SET {q}:job LARGE EX 60", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
-    [InlineData("RPOP {q}:wait | LPUSH {q}:long LARGE", CommandEnd.Done, CommandEnd.Done)]
-    [InlineData("SET session cart", CommandEnd.Done, CommandEnd.NoSpace)]
-    [InlineData("HSET {q}:meta version 5", CommandEnd.Done, CommandEnd.Done)]
-    [InlineData("RPOPLPUSH {q}:wait {q}:active | SET {q}:lock token PX 30000", CommandEnd.Done, CommandEnd.Done)]
+    [InlineData("RPOP {q}:wait", true)]
+    [InlineData("BRPOP {q}:empty 1", true)]
+    [InlineData("BLMOVE {q}:empty {q}:active LEFT LEFT 1", true)]
+    [InlineData("LREM {q}:active 1 d", true)]
+    [InlineData("XREADGROUP GROUP workers one STREAMS {q}:stream >", true)]
+    [InlineData("RPOP {q}:empty", false)]
+    [InlineData("LTRIM {q}:wait 0 0", false)]
+    [InlineData("DEL {q}:wait", false)]
+    public void A_pop_counts_for_all_connections_of_its_client_for_a_while(string command, bool hasPopped)
+    {
+        long now = 0;
+        var pops = new PoppingClients(() => now);
+        (ulong worker, ulong producer) = (WorkerCredit.ClientOf("10.0.0.1", "shop"), WorkerCredit.ClientOf("10.0.0.2", "shop"));
+        keys.Credit = new WorkerCredit(worker, pops);
+        Run(command, percent: 10);
+        Assert.Equal((hasPopped, false), (new WorkerCredit(worker, pops).HasPopped, new WorkerCredit(producer, pops).HasPopped));
+        now += 20 * TimeSpan.MicrosecondsPerMinute;
+        Assert.False(keys.Credit.HasPopped);
+    }
+
+    [Theory]
+    [InlineData("LPUSH {q}:long small", CommandEnd.NoBacklogDisk, CommandEnd.NoSpace)]
+    [InlineData("SET mutex token", CommandEnd.Done, CommandEnd.NoSpace)]
+    [InlineData("RPOP {q}:wait | LPUSH {q}:long MEDIUM", CommandEnd.Done, CommandEnd.Done)]
     public void Workers_outlast_producers_on_a_short_disk_and_other_keys_on_a_full_one(
         string commands, CommandEnd onShortDisk, CommandEnd onFullDisk)
     {
-        Assert.Equal(onShortDisk, Run(commands, percent: 10, isDiskShort: true));
+        Assert.Equal(onShortDisk, Run(commands, percent: 100, LimitKind.Disk));
         keys.IsDiskLow = true;
-        string grown = commands.Replace("cart", "larger-cart", StringComparison.Ordinal).Replace("5", "5.1", StringComparison.Ordinal);
-        Assert.Equal(onFullDisk, Run(grown, percent: 10, isDiskShort: true));
+        Assert.Equal(onFullDisk, Run(commands, percent: 100, LimitKind.Disk));
     }
-
-    [Theory]
-    [InlineData("RPOP {q}:wait | LPUSH {q}:long LARGE", CommandEnd.NoBacklogDisk)]
-    [InlineData("RPOP {q}:wait | HSET {q}:1 result MEDIUM", CommandEnd.Done)]
-    [InlineData("RPOPLPUSH {q}:wait {q}:long", CommandEnd.Done)]
-    public void Workers_add_no_further_jobs_to_a_backlog_that_has_grown_on_a_short_disk(string commands, CommandEnd end) =>
-        Assert.Equal(end, Run(commands, percent: 10, isDiskShort: true, isOvergrown: true));
 
     [Theory]
     [InlineData("RPOP {q}:long", CommandEnd.Done)]
-    [InlineData("ZREM {q}:schedule 1", CommandEnd.Done)]
-    [InlineData("XTRIM {q}:stream MAXLEN 1", CommandEnd.NoBacklogMemory)]
-    [InlineData("DEL {q}other", CommandEnd.NoBacklogMemory)]
-    [InlineData("RPOP {q}:empty", CommandEnd.NoBacklogMemory)]
-    public void A_connection_that_has_taken_a_job_may_put_jobs_back(string take, CommandEnd end)
+    [InlineData("ZPOPMIN {q}:schedule", CommandEnd.Done)]
+    [InlineData("XTRIM {q}:stream MAXLEN 190", CommandEnd.NoSpace)]
+    [InlineData("LTRIM {q}:long 0 190", CommandEnd.NoSpace)]
+    [InlineData("RPOP {q}:empty", CommandEnd.NoSpace)]
+    public void A_connection_that_has_taken_a_job_may_put_it_back_once(string take, CommandEnd end)
     {
         keys.Credit = new WorkerCredit();
-        Assert.Equal(CommandEnd.Done, Run(take, percent: 90));
-        Assert.Equal(end, Run("RPUSH {q}:long LARGE MEDIUM", percent: 89, isDiskShort: true));
+        Assert.Equal(CommandEnd.Done, Run(take, percent: 120));
+        Assert.Equal(end, Run(Push, percent: 120));
+        Assert.Equal(CommandEnd.NoSpace, Run($"{Push} MEDIUM MEDIUM", percent: 120));
     }
 
     [Fact]
-    public void Only_the_bytes_that_a_connection_has_taken_open_the_reserve_of_workers()
+    public void A_new_connection_may_add_a_little_above_its_ceiling()
     {
+        Assert.Equal(CommandEnd.NoSpace, Run(Push, percent: 100));
         keys.Credit = new WorkerCredit();
-        Run("RPUSH {q}:long MEDIUM", percent: 10);
-        Run("RPOP {q}:long", percent: 94);
-        Assert.Equal(CommandEnd.NoBacklogMemory, Run("RPUSH {q}:long LARGE", percent: 90));
-        Assert.Equal(CommandEnd.NoBacklogMemory, Run("RPUSH {q}:long MEDIUM", percent: 95));
-        Assert.Equal(CommandEnd.Done, Run("RPUSH {q}:long MEDIUM", percent: 94));
+        Assert.Equal(CommandEnd.NoSpace, Run(Push, percent: 104));
+        Assert.Equal(2, PushUntilRefused()); // a 64th of 4 % is 1,562 bytes
+        Run(Push, percent: 99);
+        Assert.Equal(2, PushUntilRefused());
+
+        int PushUntilRefused() => Enumerable.Range(0, 100).TakeWhile(_ => Run(Push, percent: 100) == CommandEnd.Done).Count();
+    }
+
+    [Theory]
+    [InlineData(10, 2_300_000, CommandEnd.Done)]
+    [InlineData(10, 2_700_000, CommandEnd.NoSpace)]
+    [InlineData(99, 400_000, CommandEnd.NoSpace)]
+    public void One_large_write_cannot_take_the_reserve(int percent, int bytes, CommandEnd end)
+    {
+        using var large = new TestKeys { MaxValueBytes = 4 << 20, Limit = LimitAt(percent) };
+        Assert.Equal(end, large.Run(RandomLines.ArgsOf("SET", "k", new string('x', bytes))).End);
+        Assert.Equal(end, large.Decide(Command.EncodeSet("other"u8, new byte[bytes])));
     }
 
     [Fact]
-    public void A_producer_on_the_connection_of_a_worker_adds_only_as_much_as_the_worker_takes()
+    public void The_commands_of_one_batch_count_together()
     {
-        keys.Credit = new WorkerCredit();
-        for (int i = 0; i < 200; i++) Run("RPUSH {q}:long MEDIUM", percent: 10);
-        Run("RPOP {q}:long", percent: 90);
-        Assert.InRange(PushUntilRefused(), 62, 67); // the allowance
-        int pushed = 0;
-        for (int round = 0; round < 100; round++)
-        {
-            Run("RPOP {q}:long", percent: 90);
-            pushed += PushUntilRefused();
-        }
-
-        Assert.InRange(pushed, 100, 105);
-
-        int PushUntilRefused() =>
-            Enumerable.Range(0, 1_000).TakeWhile(_ => Run("RPUSH {q}:long MEDIUM", percent: 89) == CommandEnd.Done).Count();
+        keys.Limit = LimitAt(80);
+        RespArgs push = RandomLines.ArgsOf("RPUSH", "{q}:long", new string('j', 1_000));
+        Assert.InRange(keys.RunInOneEntry(Enumerable.Repeat((push, false), 1_000)).Count, 450, 500);
     }
 
     [Theory]
@@ -157,9 +165,9 @@ public sealed class BacklogTests : IDisposable
     {
         command = command.Replace("OLD", HideQueue(isFlushed), StringComparison.Ordinal);
         keys.Credit = new WorkerCredit();
-        (keys.HasSpace, keys.IsDiskLow) = (false, true); // the write frees memory, so it passes
-        Assert.Equal(CommandEnd.Done, Run(command, percent: 100));
-        Assert.False(keys.Credit.HasBytes);
+        keys.IsDiskLow = true; // the write frees memory, so it passes
+        Assert.Equal(CommandEnd.Done, Run(command, percent: 130));
+        Assert.Equal(0, keys.Credit.TakenBytes);
     }
 
     [Theory]
@@ -168,39 +176,27 @@ public sealed class BacklogTests : IDisposable
     public void A_plain_write_over_a_flushed_or_expired_queue_is_no_worker(bool isFlushed)
     {
         byte[] write = Command.EncodeSet(System.Text.Encoding.ASCII.GetBytes(HideQueue(isFlushed)), "v"u8);
-        (keys.HasSpace, keys.Backlog) = (false, new BacklogLimits(Listed, LimitBytes, LimitBytes));
+        keys.Limit = LimitAt(130);
         WriteCost cost = new PlainCost(keys.Store).Of(write, keys.WriteLimits);
-        Assert.Equal((false, CommandEnd.Done), (cost.IsOfWorker, keys.WriteLimits.Decide(cost, null)));
-    }
-
-    [Theory]
-    [InlineData("RPOP {q}:wait | SET {q}:old small")]
-    [InlineData("RPOP {q}:wait | DEL {q}other")]
-    public void A_credit_gets_only_the_bytes_of_jobs_that_a_command_could_see(string commands)
-    {
-        keys.Ask("SET", "{q}other", new string('o', 100_000));
-        HideQueue(isFlushed: false);
-        keys.Credit = new WorkerCredit();
-        Assert.Equal(CommandEnd.Done, Run(commands, percent: 90));
-        Assert.InRange(keys.Credit.TakenBytes, 0, 100);
+        Assert.Equal((false, CommandEnd.Done), (cost.IsPaid, keys.WriteLimits.Decide(cost, null)));
     }
 
     [Fact]
-    public void Pushes_below_the_limits_do_not_use_up_the_allowance()
+    public void A_credit_gets_only_the_bytes_of_jobs_that_a_command_could_see()
     {
-        keys.Credit = new WorkerCredit(takenBytes: 0, allowanceBytes: 32 << 10);
-        for (int i = 0; i < 300; i++) Assert.Equal(CommandEnd.Done, Run("RPUSH {q}:long MEDIUM", percent: 10));
-
-        Assert.Equal(CommandEnd.Done, Run("RPUSH {q}:long MEDIUM", percent: 89));
+        HideQueue(isFlushed: false);
+        keys.Credit = new WorkerCredit();
+        Assert.Equal(CommandEnd.Done, Run("RPOP {q}:wait | SET {q}:old small", percent: 90));
+        Assert.InRange(keys.Credit.TakenBytes, 0, 100);
     }
 
     [Theory]
-    [InlineData(true, CommandEnd.Done)]
-    [InlineData(false, CommandEnd.NoSpace)]
-    public void Without_a_reserve_a_plain_write_counts_on_no_old_value_that_a_pending_entry_may_rename(bool hasReserve, CommandEnd end)
+    [InlineData(110, CommandEnd.Done)]
+    [InlineData(120, CommandEnd.NoSpace)]
+    public void Late_in_the_reserve_a_plain_write_counts_on_no_old_value_that_a_pending_entry_may_rename(int percent, CommandEnd end)
     {
         keys.Ask("SET", "current", new string('o', 1_000));
-        (keys.HasSpace, keys.HasReserve) = (false, hasReserve);
+        keys.Limit = LimitAt(percent);
         byte[] write = Command.EncodeSet("current"u8, new byte[1_000]);
 
         Assert.Equal(end, keys.WriteLimits.Decide(new PlainCost(keys.Store).Of(write, keys.WriteLimits, isLogApplied: false), null));
@@ -219,18 +215,10 @@ public sealed class BacklogTests : IDisposable
     }
 
     [Fact]
-    public void A_credit_opens_no_reserve_for_other_keys()
-    {
-        (keys.Credit, keys.HasSpace, keys.HasReserve) = (new WorkerCredit(1 << 20), false, true);
-        Assert.Equal(CommandEnd.NoSpace, Run("SET cache MEDIUM", percent: 100));
-    }
-
-    [Fact]
     public void A_plain_write_gets_the_same_answer_as_in_a_transaction()
     {
-        (bool HasSpace, bool IsDiskLow, int Percent)[] states =
-            [(false, false, 100), (true, true, 10), (true, false, 86), (true, false, 91)];
-        string[] names = ["session", "{q}:job"];
+        (bool IsDiskLow, int Percent)[] states = [(false, 130), (true, 10), (false, 101), (false, 106)];
+        string[] names = ["mutex", "session:1"];
         int[] lengths = [10, 1_000, 1_001, 20_000];
         foreach (var (state, key, old, length) in
             from state in states
@@ -239,40 +227,62 @@ public sealed class BacklogTests : IDisposable
             from length in lengths
             select (state, key, old, length))
         {
-            (keys.HasSpace, keys.IsDiskLow, keys.Backlog) = (true, false, null);
+            (keys.IsDiskLow, keys.Limit) = (false, null);
             keys.Ask("SET", key, new string('o', old));
-            (keys.HasSpace, keys.IsDiskLow) = (state.HasSpace, state.IsDiskLow);
-            keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * state.Percent, LimitBytes);
+            (keys.IsDiskLow, keys.Limit) = (state.IsDiskLow, LimitAt(state.Percent));
             CommandEnd plain = keys.Decide(Command.EncodeSet(System.Text.Encoding.ASCII.GetBytes(key), new byte[length]));
             CommandEnd rehearsed = keys.Run(RandomLines.ArgsOf(["SET", key, new string('n', length)])).End;
             Assert.Equal((state, key, old, length, rehearsed), (state, key, old, length, plain));
         }
     }
 
-    [Fact]
-    public void The_largest_prefixes_are_named_as_the_option_takes_them()
+    [Theory]
+    [InlineData("SET NAME MEDIUM")]
+    [InlineData("SET cart:NAME:7 MEDIUM")]
+    [InlineData("HSET user:NAME data MEDIUM")]
+    public void Keys_without_a_common_name_are_one_group(string command)
     {
-        string job = new('j', 2_000);
-        for (int i = 0; i < 300; i++) keys.Ask("RPUSH", "queue:default", job);
-        for (int i = 0; i < 100; i++) keys.Ask("SET", $"session:{i}", job);
-        keys.Ask("SET", "rare:1", job);
+        int passed = Enumerable.Range(0, 1_000)
+            .TakeWhile(i => Run(command.Replace("NAME", NameOf(i), StringComparison.Ordinal), percent: 105) == CommandEnd.Done).Count();
+        Assert.InRange(passed, 100, 125); // a quarter of 20 %
 
-        IReadOnlyList<(string Prefix, double Share)> largest = LargestPrefixes.Estimate(keys.Store);
-        Assert.Equal(["queue:", "session:"], largest.Select(static one => one.Prefix));
-        Assert.InRange(largest[0].Share, 0.7, 0.8);
+        static string NameOf(int number) => string.Concat($"{number}".Select(static digit => (char)(digit - '0' + 'k')));
+    }
+
+    [Fact]
+    public void A_group_is_small_again_once_its_keys_have_expired()
+    {
+        for (int i = 1; i <= 200; i++) keys.Ask($"PEXPIRE session:{i} 5");
+        Assert.Equal(CommandEnd.NoSpace, Run("SET session:900 small", percent: 110));
+        for (int i = 0; i < 10; i++) keys.Pass(10, 10);
+        Assert.Equal(CommandEnd.Done, Run("SET session:900 small", percent: 110));
+    }
+
+    [Fact]
+    public void The_sample_finds_each_group_behind_one_hash_tag()
+    {
+        using var tagged = new TestKeys();
+        foreach ((string prefix, int count, int bytes) in new[] { ("a", 3_000, 10), ("m", 3_000, 600), ("z", 3_000, 150) })
+            tagged.Run([.. Enumerable.Range(0, count).Select(i => RandomLines.ArgsOf("SET", $"{{app1}}:{prefix}:{i}", new string('v', bytes)))]);
+
+        tagged.Store.Groups.Want(GroupCensus.AllKeys);
+        tagged.Store.Groups.Sample();
+        (KeyGroup Group, double Share)[] largest = [.. tagged.Store.Groups.FindLargest()!.Take(3)];
+        Assert.Equal(["{app1}:m:", "{app1}:z:", "{app1}:a:"], largest.Select(static one => one.Group.Name));
+        Assert.InRange(largest[0].Share, 0.6, 0.85);
     }
 
     [Theory]
-    [InlineData("bull:,queue:", "Sidekiq, add schedule,retry,dead to")]
-    [InlineData("db2/queue:,db2/schedule,db2/dead,retry", "Sidekiq, add db2/retry to")]
-    [InlineData("celery", "Celery, add unacked to")]
-    [InlineData("queue:,schedule,retry,dead,celery,unacked,db3", null)]
-    public void A_list_that_has_a_queue_without_the_other_keys_of_its_library_gets_a_warning(string list, string? advice)
-    {
-        string[] warnings = [.. QueueLibraries.FindGaps(CacheKeys.ParseOverflow(list, out _)!)];
-        if (advice is null) Assert.Empty(warnings);
-        else Assert.Contains(advice, Assert.Single(warnings), StringComparison.Ordinal);
-    }
+    [InlineData("rq:job:5b1c9e0a-77aa-4c3e-9d21-0c8f1e2d3b4a", "rq:job:")]
+    [InlineData("celery-task-meta-abcdefab-77aa-4c3e-9d21-0c8f1e2d3b4a", "celery-task-meta-")]
+    [InlineData("{hangfire}:job:17:state", "{hangfire}:job:")]
+    [InlineData("bull:{queue1}:17", "bull:{queue1}:")]
+    [InlineData("cart:{1234}:items", "cart:{")]
+    [InlineData("sess:Ab-cD_eFgHiJkLmNoPqRsTuVwXyZabcd", "sess:")]
+    [InlineData("rq:queue:default", "")]
+    [InlineData("17:name", "")]
+    public void A_group_ends_before_the_first_id(string name, string prefix) =>
+        Assert.Equal(prefix, name[..Store.Scans.KeyPrefixes.GroupLengthIn(System.Text.Encoding.ASCII.GetBytes(name))]);
 
     [Theory]
     [InlineData("volatile-lru")]
@@ -296,6 +306,9 @@ public sealed class BacklogTests : IDisposable
     [InlineData("db0", "db2", false)]
     public void Lists_overlap_if_a_key_can_be_in_both(string evict, string overflow, bool overlap) =>
         Assert.Equal(overlap, CacheKeys.ParseTyped(evict, out _)!.Overlaps(CacheKeys.ParseOverflow(overflow, out _)!));
+
+    private static Limit LimitAt(int percent, LimitKind kind = LimitKind.Data) =>
+        new(kind, LimitBytes / 100 * percent, LimitBytes, LimitBytes / 4);
 
     /// <summary>Returns the key of a long queue that is flushed or has expired, and still is in the store.</summary>
     private string HideQueue(bool isFlushed)
@@ -323,15 +336,10 @@ public sealed class BacklogTests : IDisposable
         return key;
     }
 
-    private CommandEnd Run(string commands, int percent, bool isDiskShort = false, bool isOvergrown = false)
+    private CommandEnd Run(string commands, int percent, LimitKind kind = LimitKind.Data)
     {
-        keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * percent, LimitBytes, isDiskShort, isOvergrown, HasDiskReserve: true);
-        string[] lines = commands
-            .Replace("SIDEKIQ", """{"queue":"mail","args":["LARGE"],"jid":"b4a577edbccf1d805744efa9"}""", StringComparison.Ordinal)
-            .Replace("RESQUE", """{"class":"Chat","args":[{"jid":"ann@example.org","text":"LARGE"}]}""", StringComparison.Ordinal)
-            .Replace("LARGE", new string('j', 20_000), StringComparison.Ordinal)
-            .Replace("MEDIUM", new string('j', 1_000), StringComparison.Ordinal)
-            .Split(" | ");
+        keys.Limit = LimitAt(percent, kind);
+        string[] lines = commands.Replace("MEDIUM", new string('j', 1_000), StringComparison.Ordinal).Split(" | ");
         return keys.Run([.. lines.Select(static line => RandomLines.ArgsOf(line.Split(' ')))]).End;
     }
 }

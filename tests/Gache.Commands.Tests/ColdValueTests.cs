@@ -9,7 +9,6 @@ using Gache.Store.Moves;
 using Gache.Store.Overflow;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
-using Gache.Store.WriteLimits;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -118,49 +117,6 @@ public sealed class ColdValueTests : IDisposable
             Assert.True(keys.Store.TryGet("{q}jobs"u8, out ValueRef head));
             return keys.Store.Pack(Slot.Of("{q}"u8), head, maxBytes);
         }
-    }
-
-    [Theory]
-    [InlineData("{q}active", CommandEnd.Done)]
-    [InlineData("parked{q}", CommandEnd.NoSpace)]
-    public void A_job_that_moves_needs_memory_only_if_its_new_key_is_not_listed(string target, CommandEnd inFullStore)
-    {
-        Fill();
-        keys.Ask($"LPUSH {target} {Job(9)} {Job(10)}");
-        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, UsedBytes: 100, LimitBytes: 100);
-        keys.HasSpace = false;
-        Assert.Equal(inFullStore, keys.Run(RandomLines.ArgsOf(["RPOPLPUSH", "{q}list", target])).End);
-    }
-
-    [Theory]
-    [InlineData("HSET {q}hash data RESULT", CommandEnd.NoBacklogMemory)]
-    [InlineData("SET {q}text RESULT", CommandEnd.NoBacklogMemory)]
-    [InlineData("APPEND {q}text x", CommandEnd.NoBacklogMemory)]
-    [InlineData("DEL {q}hash | SET {q}result RESULT", CommandEnd.NoBacklogMemory)]
-    [InlineData("LPOP {q}list | SET result{q} RESULT", CommandEnd.NoSpace)]
-    [InlineData("DEL {q}text | SET result{q} RESULT", CommandEnd.NoSpace)]
-    [InlineData("LPOP {q}list", CommandEnd.Done)]
-    [InlineData("LTRIM {q}list 0 0", CommandEnd.Done)]
-    [InlineData("XTRIM {q}stream MAXLEN 1", CommandEnd.Done)]
-    [InlineData("DEL {q}hash | HSET {q}meta done 1", CommandEnd.Done)]
-    public void The_removal_of_a_large_job_frees_no_memory_for_small_values(string commands, CommandEnd inFullStore)
-    {
-        Fill();
-        keys.Ask($"HSET {{q}}hash name mail opts {new string('o', 100)}");
-        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, UsedBytes: 100, LimitBytes: 100);
-        (keys.HasSpace, keys.HasReserve) = (commands.StartsWith("APPEND", StringComparison.Ordinal), false);
-        string[] lines = commands.Replace("RESULT", new string('r', 1_900), StringComparison.Ordinal).Split(" | ");
-        Assert.Equal(inFullStore, keys.Run([.. lines.Select(static line => RandomLines.ArgsOf(line.Split(' ')))]).End);
-    }
-
-    [Theory]
-    [InlineData(100, CommandEnd.NoBacklogMemory)]
-    [InlineData(10, CommandEnd.Done)]
-    public void A_plain_write_that_shrinks_a_large_job_needs_memory_but_no_disk_space(int usedPercent, CommandEnd end)
-    {
-        Fill();
-        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, usedPercent << 20, 100 << 20, IsDiskShort: true);
-        Assert.Equal(end, keys.Decide(Command.EncodeSet("{q}text"u8, new byte[1_900])));
     }
 
     [Fact]

@@ -41,14 +41,18 @@ internal sealed class TestKeys : IDisposable
     /// <summary>True if memory is only a little above its limit.</summary>
     public bool HasReserve { get; set; }
 
-    /// <summary>The limits of the keys that may pile up.</summary>
-    public BacklogLimits? Backlog { get; set; }
+    /// <summary>The limit of the node; null for the one that follows from <see cref="HasSpace"/> and <see cref="HasReserve"/>.</summary>
+    public Limit? Limit { get; set; }
 
     /// <summary>True if a disk is nearly full.</summary>
     public bool IsDiskLow { get; set; }
 
     /// <summary>The limits that follow from these properties.</summary>
-    public BatchLimits WriteLimits => new(HasSpace ? long.MaxValue : 0, HasReserve ? 0 : 1, IsDiskLow, Backlog);
+    public BatchLimits WriteLimits => new(
+        Limit ?? (HasSpace ? BatchLimits.None.Node : new(LimitKind.Data, (HasReserve ? 112L : 125) << 20, 100 << 20, 25 << 20)), IsDiskLow)
+    {
+        HasDiskReserve = Limit?.Kind == LimitKind.Disk,
+    };
 
     /// <summary>The credit of the connection that sends the next commands.</summary>
     public WorkerCredit? Credit { get; set; }
@@ -113,7 +117,7 @@ internal sealed class TestKeys : IDisposable
     /// <summary>Runs each command as a call of its own in one rehearsal, and refuses some. Returns the other replies.</summary>
     public List<string> RunInOneEntry(IEnumerable<(RespArgs Args, bool IsRefused)> commands)
     {
-        var keys = new Rehearsal(Store, MaxEntryBytes);
+        var keys = new Rehearsal(Store, MaxEntryBytes) { WriteLimits = WriteLimits };
         List<string> replies = [];
         keys.Begin(Now);
         foreach ((RespArgs args, bool isRefused) in commands)

@@ -137,7 +137,7 @@ public sealed class StoredCatalog
     private static void ReplaceCopy(CommandContext context, in RespArgs args)
     {
         KeyValueStore store = StoreOf(context);
-        context.Stored.AllowReserve(); // searches need the copy, and reads must work in a full store
+        context.Stored.NoteRemoval(); // it replaces the old copy, and searches need it also in a full store
         if (store.IsServed(HomeSlot)) context.Reply.Number(0);
         else if (TryClear(context, store, args)) context.Stored.Put(Copies.In(SlotOf(args)), args.Span(3), Expiry.Never);
     }

@@ -33,6 +33,12 @@ internal sealed class ScriptList(Keyspace keys)
         changed[Root] = root with { Older = name, Count = root.Count + 1, Bytes = root.Bytes + bytes };
     }
 
+    /// <summary>Removes a script, if it is in the list.</summary>
+    public void Remove(byte[] hash)
+    {
+        if (Unlink(Encoding.Latin1.GetString(hash))) keys.Remove(StoredScripts.KeyOf(hash));
+    }
+
     /// <summary>Removes the oldest scripts until the others fit (P10), and writes the changed links.</summary>
     public void Save()
     {

@@ -17,7 +17,6 @@ public static class StoredScripts
     /// <summary>The most bytes of all texts.</summary>
     public const int MaxBytes = 64 << 20;
 
-
     private static readonly CommandRow Keep = Row("SCRIPT.KEEP", 3, KeyAccess.Write, KeepText);
     private static readonly CommandRow Read = Row("SCRIPT.READ", 2, KeyAccess.None, ReadText);
     private static readonly CommandRow Has = Row("SCRIPT.HAS", -2, KeyAccess.None, HasTexts);
@@ -26,8 +25,9 @@ public static class StoredScripts
     /// <summary>The rows.</summary>
     internal static IEnumerable<CommandRow> All => [Keep, Read, Has, Clear];
 
-    /// <summary>Returns the command that stores a script.</summary>
-    public static Invocation Keeping(Script script) => Of(Keep, script.Hash, script.Text);
+    /// <summary>Returns the command that stores a script for an application, or with 0 for a user.</summary>
+    public static Invocation Keeping(Script script, int application = 0) =>
+        Of(Keep, script.Hash, script.Text) with { Database = Databases.Of(application, 0) };
 
     /// <summary>Returns the command whose reply is the text with this hash, or null. The caller must check the text's hash.</summary>
     public static Invocation Reading(byte[] hash) => Of(Read, hash);
@@ -58,9 +58,13 @@ public static class StoredScripts
         byte[] key = KeyOf(args.Span(1));
         if (args.Span(1).Length != Script.HashBytes) return;
         bool isStored = context.Stored.Find(key).Value.SequenceEqual(args.Span(2));
+        int application = Databases.ApplicationOf(context.Keys.Database);
+        long quotaBytes = isStored ? 0 : context.Stored.QuotaOf(application);
+        if (quotaBytes > 0 && !OwnScripts.Fits(args.Span(2).Length, quotaBytes)) return;
         List<(byte[] Hash, uint Length)> older = OldScriptEntries.TakeAll(context.Stored);
         var list = new ScriptList(context.Stored);
         foreach ((byte[] hash, uint length) in older) list.Renew(hash, length);
+        if (quotaBytes > 0) OwnScripts.Add(context.Stored, application, quotaBytes, args.Span(1), args.Span(2).Length).ForEach(list.Remove);
         list.Renew(args.Span(1), (uint)args.Span(2).Length);
         list.Save();
         if (!isStored) context.Stored.Put(key, args.Span(2), Expiry.Never);

@@ -5,6 +5,7 @@ using Gache.Node.Commands.Searching;
 using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Store.Effects;
+using Gache.Store.WriteLimits;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Commands;
@@ -46,6 +47,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
 
     /// <summary>The clock in microseconds that measures <see cref="Gache.Commands.CommandCall.RunMicroseconds"/>.</summary>
     public Func<long> Clock { get; init; } = static () => 0;
+
+    /// <summary>The clients that have popped, through this node or while it has led.</summary>
+    public PoppingClients Pops => field ?? Interlocked.CompareExchange(ref field, new(Clock), null) ?? field;
 
     /// <summary>Asks the leaders that long requests have lost; null in a node that asks no questions.</summary>
     public LeaderSurvival? Survival { get; set; }

@@ -95,7 +95,8 @@ internal static class RedisErrors
     public static RespError Of(Declined refused) =>
         ReferenceEquals(refused.Cause, NoReplyMemory) ? TooManyValues
         : refused.Cause is { Code: RefusalCode.Busy } ? new(ErrorKind.Unavailable, $"TRYAGAIN {refused.Detail}") // not this node's fault
-        : refused.Cause is { Cause: LimitCause.Backlog or LimitCause.Indexes } ? RespError.FromString($"{OutOfMemory} {refused.Detail}")
+        : refused.Cause is { Cause: LimitCause.Backlog or LimitCause.Indexes or LimitCause.Quota }
+            ? RespError.FromString($"{OutOfMemory} {refused.Detail}")
         : Of(refused.Problem, refused.Detail);
 
     /// <summary>Returns the error for a command that was not carried out, or whose outcome is unknown.</summary>

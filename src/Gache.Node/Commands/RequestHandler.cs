@@ -10,6 +10,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Store.Commands;
 
 namespace Gache.Node.Commands;
 
@@ -51,6 +52,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         (long began, TimeSpan left) = (router.Time.GetTimestamp(), timeout);
         (bool isLong, bool isForLeader) = (kind != CallKind.Commands, kind != CallKind.LongRead);
         bool isRead = !isForLeader || calls.TrueForAll(static call => call.IsReadOnly);
+        bool sendsClient = !isRead && Math.Max(peer.FeatureLevel, LevelOfOwnMember(own.Status, peer.Node)) >= FeatureGates.ForwardedClients;
         if (isRead) return await SendAsync(null, gone).ConfigureAwait(false);
         (ShardResult[] ends, Receipt logged) =
             await router.WriteInTermAsync(own, peer, SendAsync, new(timeout), parts: 1, gone).ConfigureAwait(false);
@@ -68,6 +70,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             var request = new ForwardedCalls(calls, ticket?.Term ?? 0, ticket?.Id)
             {
                 IsLong = isLong, TellsLease = isRead && calls[0].Options.MayUseLease, SendsCredit = !isRead,
+                SendsClient = sendsClient,
             };
             ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
             bool mayRepeat = isForLeader && (isRead || ticket is { IsForeign: true });
@@ -109,6 +112,15 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         })];
     }
 
+    /// <summary>Returns the level of this node's shard if a node is its member; else 0.</summary>
+    private static uint LevelOfOwnMember(ReplicaStatus status, NodeId node)
+    {
+        for (int i = 0; i < status.Members.Count; i++)
+            if (status.Members[i].Node == node) return status.FeatureLevel;
+
+        return 0;
+    }
+
     private static long BytesOf(CommandCall call) =>
         ((long)(call.Commands.Count + call.Watched.Count) * BytesOfCommand) + ((long)call.Arguments * BytesOfArgument);
 
@@ -121,7 +133,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         // The request counts for the budget, too. A reply that can never fit beside it must not be told to try again.
         long freeBytes = Math.Max(SmallBytes, Math.Min(budget.LimitBytes, MaxLongBytes) - body.Length);
         int maxReplyBytes = kind == CallKind.Commands ? RequestWire.MaxCallBytes : (int)freeBytes;
-        ForwardedCalls? forwarded = RequestWire.ReadRequest(body, parts.Scripts, maxReplyBytes);
+        ForwardedCalls? forwarded = RequestWire.ReadRequest(body, parts.Scripts, maxReplyBytes, parts.Pops);
         bool isLongRead = kind == CallKind.LongRead;
         if (isLongRead && !router.KnowsSlotsAsFollower)
         {

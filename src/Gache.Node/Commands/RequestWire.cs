@@ -29,6 +29,9 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
     /// <summary>True if <see cref="CallOptions.Credit"/> goes along. Only a request that writes needs it.</summary>
     public bool SendsCredit { get; init; }
 
+    /// <summary>True if the credit goes along with its client (<see cref="Store.Commands.FeatureGates.ForwardedClients"/>).</summary>
+    public bool SendsClient { get; init; }
+
     /// <summary>True if the leader does not know a script. The calls cannot run then.</summary>
     public bool LacksScripts { get; init; }
 }
@@ -45,7 +48,8 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal as in
 /// <see cref="RefusalWire"/>. A reply may end with <see cref="ReplyKinds"/>, and an answer with each call's run time in microseconds (4).
 /// A call that must yield has the number of a wake-up (8). In an answer, the kind of a long request may have a flag.
-/// The change of a credit (4) comes right after a reply's blob.
+/// A credit is its taken bytes and 0. From level 11 on it is these bytes, its overdraft, its client (8), and whether that has popped (1).
+/// The changes of a credit (4) and of an overdraft (4) come right after a reply's blob.
 /// </remarks>
 internal static class RequestWire
 {
@@ -66,9 +70,12 @@ internal static class RequestWire
     private const byte TellsKindsFlag = 32; // of every reply. Without it, version 0.8.0 would sort errors by their texts
     private const byte KindsFlag = 64; // of a reply: its ReplyKinds follow
     private const byte CreditFlag = 4; // of a reply: the change of the credit follows. Only if the call had a credit
+    private const byte OverdraftFlag = 8; // of a reply: the change of the overdraft follows. Only if the call had a client
+    private const byte PopsFlag = 128; // of a reply: the call has popped. Only if it had a client
     private const byte LeaderOnlyFlag = 128; // of the kind MustRunLong: the call needs the leader
     private const uint NewCreditBit = 1u << 31; // of a call's largest value: a credit follows
     private const uint SameCreditBit = 1u << 30; // instead: the call has the credit of the call before it
+    private const uint ClientBit = 1u << 29; // beside NewCreditBit: the credit has a client
     private const int BytesOfEnd = 2 + sizeof(uint);
 
     private static readonly ShardResult ReplyLost = ShardResult.Refused(
@@ -91,7 +98,7 @@ internal static class RequestWire
     {
         int textBytes = texts?.Sum(static script => sizeof(uint) + script.Text.Length) ?? 0;
         if (client is not null) textBytes += sizeof(uint) + (3 * client.Length);
-        var writer = new ByteWriter(32 + textBytes + request.Calls.Sum(static call => 48 + (5 * call.Commands.Count) + call.Bytes));
+        var writer = new ByteWriter(32 + textBytes + request.Calls.Sum(static call => 57 + (5 * call.Commands.Count) + call.Bytes));
         writer.WriteUInt64(request.Term);
         writer.WriteUInt64(request.Receipt?.Process ?? 0);
         writer.WriteUInt64(request.Receipt?.Number ?? 0);
@@ -110,11 +117,14 @@ internal static class RequestWire
             writer.WriteByte((byte)(Flags(call.Options.IsVersion3, call.IsTransaction) | parts));
             WorkerCredit? credit = request.SendsCredit ? call.Options.Credit : null;
             uint creditBit = credit is null ? 0 : credit == lastCredit ? SameCreditBit : NewCreditBit;
+            if (creditBit == NewCreditBit && request.SendsClient) creditBit |= ClientBit;
             writer.WriteUInt32((uint)call.Options.MaxValueBytes | creditBit);
             if (credit is not null && credit != lastCredit)
             {
                 writer.WriteUInt32((uint)credit.TakenBytes);
-                writer.WriteUInt32((uint)credit.AllowanceBytes);
+                writer.WriteUInt32(request.SendsClient ? (uint)credit.OverdraftBytes : 0);
+                if (request.SendsClient) writer.WriteUInt64(credit.Client);
+                if (request.SendsClient) writer.WriteBoolean(credit.HasPopped);
             }
 
             lastCredit = credit;
@@ -161,7 +171,9 @@ internal static class RequestWire
     /// <param name="bytes">The request. The arguments of the calls are parts of it.</param>
     /// <param name="cache">Has scripts, and takes those of the request.</param>
     /// <param name="maxLongReplyBytes">The largest reply that this node sends for a long request.</param>
-    public static ForwardedCalls? ReadRequest(ReadOnlyMemory<byte> bytes, ScriptCache cache, int maxLongReplyBytes = MaxCallBytes)
+    /// <param name="pops">The clients that have popped; null if the calls will not run.</param>
+    public static ForwardedCalls? ReadRequest(
+        ReadOnlyMemory<byte> bytes, ScriptCache cache, int maxLongReplyBytes = MaxCallBytes, PoppingClients? pops = null)
     {
         var reader = new ByteReader(bytes.Span);
         ulong term = reader.ReadUInt64();
@@ -175,7 +187,7 @@ internal static class RequestWire
         {
             WorkerCredit? lastCredit = i == 0 ? null : calls[i - 1].Options.Credit;
             int maxReplyBytes = isLong ? maxLongReplyBytes : int.MaxValue;
-            if (ReadCall(ref reader, bytes, scripts, maxReplyBytes, lastCredit) is not { } call) return null;
+            if (ReadCall(ref reader, bytes, scripts, maxReplyBytes, lastCredit, pops) is not { } call) return null;
             calls[i] = call;
         }
 
@@ -232,10 +244,12 @@ internal static class RequestWire
             {
                 KeyReport? report = capacity == int.MaxValue ? end.Report : null; // a receipt has none
                 int parts = TellsKindsFlag | (report is null ? 0 : ReportFlag) | (end.Kinds is null ? 0 : KindsFlag);
-                if (end.CreditChange != 0) parts |= CreditFlag;
+                (int growthBytes, int overdraftBytes, bool pops) = end.CreditChange;
+                parts |= (growthBytes == 0 ? 0 : CreditFlag) | (overdraftBytes == 0 ? 0 : OverdraftFlag) | (pops ? PopsFlag : 0);
                 writer.WriteByte((byte)(Flags(end.HasChanged, end.HasWatchedChanged) | parts));
                 writer.WriteBlob(end.Value.Span);
-                if (end.CreditChange != 0) writer.WriteUInt32((uint)end.CreditChange);
+                if (growthBytes != 0) writer.WriteUInt32((uint)growthBytes);
+                if (overdraftBytes != 0) writer.WriteUInt32((uint)overdraftBytes);
                 report?.WriteTo(writer);
                 end.Kinds?.WriteTo(writer);
             }
@@ -245,7 +259,8 @@ internal static class RequestWire
         return writer.WrittenMemory;
 
         static int SizeOf(in ShardResult end) => BytesOfEnd + end.Value.Length + (end.Kinds?.Bytes ?? 0)
-            + (end.Kind == ShardResultKind.MustYield ? sizeof(long) : 0) + (end.CreditChange == 0 ? 0 : sizeof(int))
+            + (end.Kind == ShardResultKind.MustYield ? sizeof(long) : 0)
+            + (end.CreditChange.GrowthBytes == 0 ? 0 : sizeof(int)) + (end.CreditChange.OverdraftBytes == 0 ? 0 : sizeof(int))
             + (end.Answer.Refusal is { } refusal ? System.Text.Encoding.UTF8.GetByteCount(refusal.Detail) : 0);
     }
 
@@ -278,7 +293,9 @@ internal static class RequestWire
             ends[i] = new ShardResult(kind, Value: kind == ShardResultKind.Replied ? ReadPart(ref reader, bytes) : default)
             {
                 HasChanged = (second & FirstFlag) != 0, HasWatchedChanged = (second & SecondFlag) != 0,
-                CreditChange = (second & CreditFlag) != 0 ? (int)reader.ReadUInt32() : 0,
+                CreditChange = new(
+                    (second & CreditFlag) != 0 ? (int)reader.ReadUInt32() : 0, (second & OverdraftFlag) != 0 ? (int)reader.ReadUInt32() : 0,
+                    (second & PopsFlag) != 0),
                 Report = (second & ReportFlag) != 0 ? KeyReport.Read(ref reader) : null,
                 Kinds = (second & KindsFlag) != 0 ? ReplyKinds.Read(ref reader) : null,
             };
@@ -331,13 +348,23 @@ internal static class RequestWire
 
     private static bool IsKey(int length) => length is > 0 and <= StoreLimits.MaxLongKeyBytes;
 
+    /// <summary>Version 0.8.0 names no client, so all its connections count as one. Its second number has another meaning.</summary>
+    private static WorkerCredit ReadCredit(ref ByteReader reader, bool hasClient, PoppingClients? pops)
+    {
+        (int takenBytes, int overdraftBytes) = ((int)reader.ReadUInt32(), (int)reader.ReadUInt32());
+        return new WorkerCredit(hasClient ? reader.ReadUInt64() : 0, pops)
+        {
+            TakenBytes = takenBytes, OverdraftBytes = hasClient ? overdraftBytes : 0, HasPopped = hasClient && reader.ReadBoolean(),
+        };
+    }
+
     private static CommandCall? ReadCall(
-        ref ByteReader reader, ReadOnlyMemory<byte> bytes, KnownScripts scripts, int maxReplyBytes, WorkerCredit? last)
+        ref ByteReader reader, ReadOnlyMemory<byte> bytes, KnownScripts scripts, int maxReplyBytes, WorkerCredit? last, PoppingClients? pops)
     {
         byte flags = reader.ReadByte();
         uint value = reader.ReadUInt32();
-        int maxValueBytes = (int)Math.Min(value & ~(NewCreditBit | SameCreditBit), StoreLimits.MaxValueBytes);
-        WorkerCredit? credit = (value & NewCreditBit) != 0 ? new((int)reader.ReadUInt32(), (int)reader.ReadUInt32())
+        int maxValueBytes = (int)Math.Min(value & ~(NewCreditBit | SameCreditBit | ClientBit), StoreLimits.MaxValueBytes);
+        WorkerCredit? credit = (value & NewCreditBit) != 0 ? ReadCredit(ref reader, hasClient: (value & ClientBit) != 0, pops)
             : (value & SameCreditBit) != 0 ? last
             : null;
         var options = new CallOptions((flags & FirstFlag) != 0, maxValueBytes, (int)Math.Min(reader.ReadUInt32(), maxReplyBytes));

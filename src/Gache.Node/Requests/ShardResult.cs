@@ -3,6 +3,7 @@ using Gache.Replication;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Store.Items;
+using Gache.Store.WriteLimits;
 
 namespace Gache.Node.Requests;
 
@@ -70,8 +71,8 @@ internal readonly record struct ShardResult(
     /// <summary>True if a call has found that one of its watched keys has changed.</summary>
     public bool HasWatchedChanged { get; init; }
 
-    /// <summary>The change of the connection's credit, which a leader reports to the client's node; 0 for none.</summary>
-    public int CreditChange { get; init; }
+    /// <summary>The change of the connection's credit, which a leader reports to the client's node.</summary>
+    public CreditChange CreditChange { get; init; }
 
     /// <summary>True if the operation was refused, but may have had an effect.</summary>
     public bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };

@@ -57,5 +57,5 @@ internal sealed class OverflowChange
     private static bool Fits(ReplicaStatus status) =>
         (status.Shard.IsNone || (status.HasCaughtUp && !status.IsLoading))
         && (status.OverflowBytes == 0
-            || status.StoreBytes + status.OverflowBytes <= status.MaxStoreBytes / 100 * BatchLimits.ProducerPercent);
+            || status.StoreBytes + status.OverflowBytes <= status.MaxStoreBytes / 100 * Limit.NearPercent);
 }

@@ -14,6 +14,7 @@ internal sealed class SizeCensus(int application = 0)
 
     // One table for each depth. Otherwise a million prefixes such as "user:17:" would push the short ones out.
     private readonly HeavyHitters[] prefixes = [new(), new(), new()];
+    private readonly HeavyHitters groups = new(); // those that a limit names, unless they are among the prefixes
     private int slots;
 
     /// <summary>Counts the keys of a slice, except those of gache itself.</summary>
@@ -42,7 +43,7 @@ internal sealed class SizeCensus(int application = 0)
                 MeasuredSlots = slots,
                 Databases = [.. databases.Select(static (sum, i) => new TopRow([(byte)i], sum)).Where(static row => row.Figures.Count > 0)],
                 LargeKeys = TopRow.Heaviest(largest.UnorderedItems.Select(static one => one.Element)),
-                Prefixes = TopRow.Heaviest(prefixes.SelectMany(static table => table.Rows())),
+                Prefixes = TopRow.Heaviest(prefixes.Append(groups).SelectMany(static table => table.Rows())),
             };
         }
     }
@@ -56,12 +57,16 @@ internal sealed class SizeCensus(int application = 0)
         if (largest.Count > TopRow.MaxRows) largest.Dequeue();
 
         int end = key.Length - Databases.NameOf(key).Length;
+        int groupEnd = KeyPrefixes.GroupLengthIn(key[end..]) is > 0 and int ofGroup ? end + ofGroup : 0;
         foreach (HeavyHitters table in prefixes)
         {
             int length = KeyPrefixes.LengthIn(key[end..]);
-            if (length == 0) return;
+            if (length == 0) break;
             end += length;
             table.Add(key[..end], one);
+            if (end == groupEnd) groupEnd = 0;
         }
+
+        if (groupEnd > 0) groups.Add(key[..groupEnd], one);
     }
 }

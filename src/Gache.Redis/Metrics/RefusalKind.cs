@@ -40,8 +40,8 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
             + "After ERR, use patterns that differ before their first wildcard",
             ErrorKind.TooManySubscriptions),
         new("memory-full",
-            "the memory limit is reached, or the lower one of indexed keys or of --overflow; /readyz shows which. "
-            + "Delete keys, give them a TTL, allow eviction with --evict, or raise --max-memory",
+            "the limit of the data, of indexed keys or of an application is reached; /readyz shows which, and how to raise it. "
+            + "Delete keys, give them a TTL, or allow eviction with --evict",
             ErrorKind.MemoryFull),
         new("disk-full",
             "a disk in the shard is nearly full. /readyz shows which node is affected; free some space on that node", ErrorKind.DiskFull),

@@ -55,7 +55,8 @@ internal static class ScriptCommand
 
         // If it cannot be stored, other nodes answer NOSCRIPT. Clients know that from a Redis that has restarted.
         session.Login.Identify(out Grant grant);
-        if (grant.KeyRights.Write.Count > 0) await RunAsync(session, StoredScripts.Keeping(script)).ConfigureAwait(false);
+        Invocation keeping = StoredScripts.Keeping(script, session.Application);
+        if (grant.KeyRights.Write.Count > 0) await RunAsync(session, keeping).ConfigureAwait(false);
         reply.Bulk(script.Hash);
     }
 

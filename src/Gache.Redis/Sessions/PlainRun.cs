@@ -60,6 +60,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     {
         if (session is not { Queue: null, OnlyReceives: false, IsEnding: false, IsTracking: false }) return 0;
         if (host.Shard is not { } own) return 0;
+        if (first.IsWrite && own.Status.IsAtLimit) return 0; // the limit needs the client, which only a rehearsal gets
         if ((database = session.Database) != 0 && first.IsWrite && !TakesPlainWrites(own.Status)) return 0;
         if (host.Router.LevelHere(own, onlyReads: !first.IsWrite, session.LevelOfReads(own)) is not { } ofReads) return 0;
         if (ofReads == ReadLevel.LinearizableAtAnyMember && session.MayUseAnyLease) ofReads = ReadLevel.LeasedAtAnyMember;
@@ -90,7 +91,6 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
             Invocation command = InvocationOf(args);
             if (!command.Row.Takes(args.Count) || RedisLogin.Authorize(grant, command, out _) != Permit) break;
             if (Count == 0 && session.MovedTo(command) is not null) break; // the others are for the same shard
-            if (session.Credit.HasBytes && MayPutJobBack(command)) break;
             if ((watches && session.Watch.MissingKeysOf(command) is not null) || !TryAdd(command)) break;
         }
 
@@ -181,9 +181,6 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         long used = quota == 0 ? 0 : status.Applications.GetValueOrDefault(application)?.Bytes ?? 0;
         return quota == 0 || used + QuotaMarginBytes <= quota;
     }
-
-    /// <summary>Such a write needs the credit of its connection, which only a rehearsal gets.</summary>
-    private bool MayPutJobBack(in Invocation command) => HasWrites && host.Live.Values.Overflow?.Contains(command.KeyAt(1).Span) is true;
 
     private bool TryAdd(in Invocation command)
     {

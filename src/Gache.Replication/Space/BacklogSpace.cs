@@ -1,4 +1,3 @@
-using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Backlogs;
 using Gache.Store.Eviction;
@@ -7,81 +6,156 @@ using Gache.Store.WriteLimits;
 
 namespace Gache.Replication.Space;
 
-/// <summary>Keeps a backlog from the memory and disk space of other keys. See DESIGN.md, "Backlogs". Owned by the step.</summary>
+/// <summary>Gives each batch its limits, and names the groups of keys that fill them. See DESIGN.md, "Backlogs". Owned by the step.</summary>
 internal sealed class BacklogSpace(StepState state, SpaceWatch space)
 {
     private const long LeastDiskReserveBytes = 1 << 20;
-    private const long LeastWorkerBytes = 8 << 20; // beside a tenth of the backlog, which workers may add on a short disk
     private const long EstimateEveryTicks = 1_000;
+    private const long RefusalTicks = 1_000; // the alarm names a group for this long after a refusal
+    private const int MaxRefusedGroups = 8;
+    private const int AtLimitPercent = 95;
     private const int MaxNames = 3;
-    private const double LeastNamedShare = 0.05; // of all applications together
+    private const double LeastNamedShare = 0.05; // of one group, or of all applications together
 
     private readonly KeyValueStore store = state.Store;
+    private readonly Queue<(ulong Term, ulong Index, long Bytes)> pending = new(); // the growth by entries that are not applied yet
+    private readonly Dictionary<(int Application, KeyGroup Group), long> refusedTicks = [];
+    private long pendingBytes;
     private (long Tick, (string, string) Texts)? largest;
-    private long? bytesWhenDiskGotShort;
 
     /// <summary>The keys that may pile up. The list in the log goes first: it stays in force while their values need it.</summary>
     public CacheKeys? Keys => store.Cold.Keys ?? state.Settings.Values.Overflow;
 
-    /// <summary>The limits of the next batch; null without <c>--overflow</c>.</summary>
-    public BacklogLimits? Limits
+    /// <inheritdoc cref="ReplicaStatus.IsAtLimit"/>
+    public bool IsAtLimit => space.Tightest is var limit && limit.HasReached(AtLimitPercent) && !IsEvicting(limit);
+
+    /// <summary>Returns the limits of the next batch. Call this before its rehearsal begins.</summary>
+    public BatchLimits LimitsWith(IndexedWrites? indexed)
     {
-        get
+        while (pending.TryPeek(out var first) && (first.Index <= state.AppliedIndex || first.Term != state.Core.Term))
+            pendingBytes -= pending.Dequeue().Bytes;
+
+        Limit limit = space.Tightest;
+        var limits = new BatchLimits(limit, space.IsLow, indexed)
         {
-            bytesWhenDiskGotShort = space.IsBacklogDiskShort ? bytesWhenDiskGotShort ?? store.SnapshotBytes : null;
-            bool isOvergrown = store.SnapshotBytes > (bytesWhenDiskGotShort / 10 * 11) + LeastWorkerBytes;
-            return Keys is { } keys
-                ? new BacklogLimits(keys, UsedBytes, space.MemoryBoundBytes, space.IsBacklogDiskShort, isOvergrown, HasDiskReserve)
-                : null;
-        }
+            MakesSpaceFor = state.Evictor?.MakesSpaceFor,
+            IsEvicting = IsEvicting(limit),
+
+            // All live members must still have the part of the log's reserve that a group of entries may take.
+            HasDiskReserve = space.IsLow && limit.Kind == LimitKind.Disk && space.MaxGroupBytes >= LeastDiskReserveBytes,
+        }.After(pendingBytes);
+        if (limits.FarBytes <= 0 && limits.Node.IsNear) store.Groups.Want(GroupCensus.AllKeys);
+        store.Groups.Refused ??= NoteRefusal;
+        store.Groups.Sample();
+        return limits;
     }
 
-    /// <summary>The alarm while producers are refused; null otherwise.</summary>
-    public Alarm? Alarm
+    /// <summary>Records that the entries proposed last grow the store. Later batches count that until they are applied.</summary>
+    public void Proposed(long growthBytes)
     {
-        get
-        {
-            if (Limits is not { } limits) return null;
-            bool isMemoryShort = limits.UsedBytes > limits.LimitBytes / 100 * (BatchLimits.ProducerPercent - 1);
-            if (!isMemoryShort && !limits.IsDiskShort) return null;
-            string cause = isMemoryShort
-                ? $"the store uses about {BatchLimits.ProducerPercent} % of its limit of {ByteSize.Describe(limits.LimitBytes)}, or more"
-                : "a voter needs its free disk space for the next snapshot and for the log of a drain";
-            return new Alarm(
-                AlarmCode.BacklogFull,
-                $"producers of the keys in --overflow are refused now, because {cause}. Workers and other keys still have space. "
-                + $"Check that the workers run, or {(isMemoryShort ? "raise --max-memory" : "free some disk space")}");
-        }
+        if (growthBytes <= 0) return;
+        pending.Enqueue((state.Core.Term, state.Core.LastIndex, growthBytes));
+        pendingBytes += growthBytes;
     }
 
-    /// <summary>The memory that counts for producers. A cache makes room for them, so none counts while it is large.</summary>
-    private long UsedBytes => state.Evictor is { HasReserve: true } ? 0 : store.Bytes;
-
-    /// <summary>True if all live members still have the part of the log's reserve that a group may take.</summary>
-    private bool HasDiskReserve => space.IsLow && !space.IsFull && space.MaxGroupBytes >= LeastDiskReserveBytes;
-
-    /// <summary>Names the largest key prefixes and applications, if any. Call this only if the step has the store.</summary>
-    public (string Prefixes, string Applications) DescribeLargest()
+    /// <summary>Keeps the sizes of groups known near each limit, also at a follower. Call this only if the step has the store.</summary>
+    /// <param name="isLow">True if the alarm about the memory is raised.</param>
+    /// <returns>The sentences of that alarm that name the largest groups and applications; empty if there are none.</returns>
+    public (string Groups, string Applications) Look(bool isLow)
     {
-        if (largest is { } last && state.Since(last.Tick) < EstimateEveryTicks) return last.Texts;
-        IReadOnlyDictionary<int, ApplicationSize> sizes = store.ApplicationSizes();
-        double ofApplications = sizes.Values.Sum(static one => one.Bytes);
-        double all = Math.Max(1, Math.Max(ofApplications, store.EstimateSlotBytes().Sum()));
-        IEnumerable<string> names = sizes.OrderByDescending(static one => one.Value.Bytes).ThenBy(static one => one.Key).Take(MaxNames)
-            .Select(one => $"{store.Applications.Find(one.Key)?.Name ?? "a removed one"} (about {Percent(one.Value.Bytes / all)})");
-        string applications = ofApplications / all < LeastNamedShare ? ""
-            : $"The largest applications are {string.Join(", ", names)}. To see their keys, run gache top --app NAME";
-        largest = (state.NowTick, (ofApplications > all / 2 ? "" : DescribePrefixes(), applications));
-        return largest.Value.Texts;
+        if (isLow) store.Groups.Want(GroupCensus.AllKeys);
+        else store.Groups.Follow(GroupCensus.AllKeys, space.Tightest);
+        store.Groups.FollowQuotas(store.Applications);
+        store.Groups.Sample();
+        if (!isLow) largest = null;
+        else if (largest is not { } last || state.Since(last.Tick) >= EstimateEveryTicks) return DescribeLargest();
+        return largest?.Texts ?? ("", "");
+    }
+
+    /// <summary>Returns an alarm for each group that was refused lately. A short disk raises one even without a refusal.</summary>
+    public Alarm[] DescribeAlarms()
+    {
+        Limit limit = space.Tightest;
+        foreach (((int application, KeyGroup group), long tick) in refusedTicks)
+        {
+            bool isNear = application == GroupCensus.AllKeys ? limit.IsNear : IsNearQuota(application);
+            if (!isNear || state.Since(tick) > RefusalTicks) refusedTicks.Remove((application, group));
+        }
+
+        bool isDiskShort = limit is { Kind: LimitKind.Disk, IsReached: true } && !space.IsLow;
+        if (refusedTicks.Count == 0) return isDiskShort ? [new Alarm(AlarmCode.BacklogFull, Describe(GroupCensus.AllKeys, limit.Kind))] : [];
+        return
+        [
+            .. refusedTicks.Keys.GroupBy(static one => one.Application, static one => one.Group).Select(groups =>
+                new Alarm(AlarmCode.BacklogFull, Describe(groups.Key, limit.Kind))
+                {
+                    Subject = groups.Key == GroupCensus.AllKeys ? limit.Kind.ToString() : NameOf(groups.Key),
+                    KeyDetail = $"The refused keys are {string.Join(", ", groups.Select(one => $"{NameOf(one)} ({TypeOf(one)})"))}",
+                }),
+        ];
     }
 
     private static string Percent(double share) => FormattableString.Invariant($"{100 * share:F0} %");
 
-    private string DescribePrefixes()
+    private static string TypeOf(KeyGroup group) => group.Kind switch
     {
-        IReadOnlyList<(string Prefix, double Share)> prefixes = LargestPrefixes.Estimate(store);
-        string list = string.Join(", ", prefixes.Select(static one => $"{one.Prefix} (about {Percent(one.Share)})"));
-        string others = Percent(Math.Max(0, 1 - prefixes.Sum(static one => one.Share)));
-        return list.Length == 0 ? "" : $"The largest key prefixes are {list}. Other keys have about {others}";
+        ValueKind.String => "string",
+        ValueKind.Hash => "hash",
+        ValueKind.List => "list",
+        ValueKind.Set => "set",
+        ValueKind.SortedSet => "sorted set",
+        ValueKind.Stream => "stream",
+        _ => "JSON",
+    };
+
+    private bool IsEvicting(in Limit limit) => limit.Kind != LimitKind.Disk && state.Evictor is { WillFreeMemory: true };
+
+    private bool IsNearQuota(int application) => store.Applications.Find(application) is { MaxBytes: > 0 } owner
+        && Limit.OfQuota(store.ApplicationSizes().GetValueOrDefault(application)?.Bytes ?? 0, owner.MaxBytes).IsNear;
+
+    /// <summary>A long request calls this on the thread that has borrowed the store. The step reads the table only after the loan.</summary>
+    private void NoteRefusal(int application, KeyGroup group)
+    {
+        if (refusedTicks.Count < MaxRefusedGroups || refusedTicks.ContainsKey((application, group)))
+            refusedTicks[(application, group)] = state.NowTick;
+    }
+
+    private string Describe(int application, LimitKind kind)
+    {
+        (string cause, string cure) = application != GroupCensus.AllKeys
+            ? ($"the application {NameOf(application)} has reached its quota", $"run gache app set {NameOf(application)} --memory SIZE")
+            : kind == LimitKind.Disk ? ("a voter needs its free disk space for the next snapshot and for a drain", "free some disk space")
+            : ("the store has reached its limit", "raise the limit");
+        return $"writes that grow the largest keys are refused, because {cause}. Workers and other keys may use a reserve. "
+            + $"Check that the workers run, delete keys, or {cure}";
+    }
+
+    private string NameOf(int application) => store.Applications.Find(application)?.Name ?? "a removed one";
+
+    private string NameOf(KeyGroup group)
+    {
+        if (group.Database == Databases.None) return "gache's own keys";
+        (int application, int number) = (Databases.ApplicationOf(group.Database), Databases.NumberOf(group.Database));
+        string name = group.Name.Length > 0 ? group.Name : "keys without a common prefix";
+        if (number != 0) name = FormattableString.Invariant($"db{number}/{name}");
+        return application == 0 ? name : $"{name} of {NameOf(application)}";
+    }
+
+    private (string Groups, string Applications) DescribeLargest()
+    {
+        IReadOnlyDictionary<int, ApplicationSize> sizes = store.ApplicationSizes();
+        double ofApplications = sizes.Values.Sum(static one => one.Bytes);
+        double all = Math.Max(1, Math.Max(ofApplications, store.EstimateSlotBytes().Sum()));
+        IEnumerable<string> names = sizes.OrderByDescending(static one => one.Value.Bytes).ThenBy(static one => one.Key).Take(MaxNames)
+            .Select(one => $"{NameOf(one.Key)} (about {Percent(one.Value.Bytes / all)})");
+        string applications = ofApplications / all < LeastNamedShare ? ""
+            : $"The largest applications are {string.Join(", ", names)}. To see their keys, run gache top --app NAME";
+        if (store.Groups.FindLargest() is not { } found) return ("", applications);
+
+        (KeyGroup Group, double Share)[] groups = [.. found.TakeWhile(static one => one.Share >= LeastNamedShare).Take(MaxNames)];
+        string list = string.Join(", ", groups.Select(one => $"{NameOf(one.Group)} (about {Percent(one.Share)}, {TypeOf(one.Group)})"));
+        string others = Percent(Math.Max(0, 1 - groups.Sum(static one => one.Share)));
+        largest = (state.NowTick, (list.Length == 0 ? "" : $"The largest key prefixes are {list}. Other keys have about {others}", applications));
+        return largest.Value.Texts;
     }
 }

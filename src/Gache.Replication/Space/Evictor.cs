@@ -160,8 +160,11 @@ internal sealed class Evictor
             rehearsal.EndCommand(out bool hasChanged);
             if (!hasChanged) continue;
             sweptGoal += itemBytes;
-            state.Counters.EvictedKeysByApplication.AddOrUpdate(cache.Keys.Application, 1, static (_, count) => count + 1);
-            if (state.Counters.EvictedKeys++ == 0) state.Logger.Evicts(cache.Keys);
+            int application = cache.Keys.Application;
+            bool isFirst = state.Counters.EvictedKeysByApplication.AddOrUpdate(application, 1, static (_, count) => count + 1) == 1;
+            state.Counters.EvictedKeys++;
+            if (isFirst && wasForQuota) state.Logger.EvictsForQuota(store.Applications.Find(application)?.Name, cache.Keys);
+            else if (isFirst) state.Logger.Evicts(cache.Keys);
         }
 
         store.Reads = reads;

@@ -18,7 +18,7 @@ internal static class QuotaAlarm
         string shown = string.Join(", ", names.Take(MaxNames)) + (names.Length > MaxNames ? " and more" : "");
         return new Alarm(
             AlarmCode.QuotaLow,
-            $"these applications use over {LowPercent} % of their memory quota: {shown}. At 100 %, their writes are refused. "
+            $"these applications use over {LowPercent} % of their memory quota: {shown}. From 100 % on, their largest keys cannot grow. "
             + "Delete their keys, or raise the quota with gache app set NAME --memory SIZE");
 
         bool IsLow(ApplicationOptions one) => one.MaxBytes > 0 && sizes.GetValueOrDefault(one.Id)?.Bytes > one.MaxBytes / 100 * LowPercent

@@ -145,15 +145,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
     private long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes); // the history can shrink by the rest (ChangeHistory.Fit)
 
-    /// <summary>The used share of the sixteenth above the limit that commands may take to empty a queue.</summary>
-    private double UsedReserve => Math.Max(0, -FreeMemoryBytes * 16.0 / MemoryBoundBytes);
-
-    /// <summary>Returns the reserve above a quota, in bytes. It needs no disk, because the node's own limits hold above it.</summary>
-    public static long QuotaReserveOf(long quotaBytes) => quotaBytes / 4;
-
     /// <summary>Returns the limits of the next batch. Nothing changes them while it is proposed.</summary>
-    public BatchLimits LimitsWith(IndexedWrites? indexed) =>
-        new(WritableBytes, UsedReserve, IsLow, Backlog.Limits, indexed) { MakesSpaceFor = state.Evictor?.MakesSpaceFor };
+    public BatchLimits LimitsWith(IndexedWrites? indexed) => Backlog.LimitsWith(indexed);
 
     /// <summary>Returns the refusal for a write that meets the node's own limits; null while there is enough space.</summary>
     public Refusal? DescribeShortage() => !IsFull ? IsLow ? Refusals.DiskFull : null : new Refusal(

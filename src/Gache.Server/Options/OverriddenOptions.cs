@@ -1,5 +1,4 @@
 using Gache.Redis.Admin;
-using Gache.Store.Backlogs;
 using Gache.Store.Settings;
 
 namespace Gache.Server.Options;
@@ -31,7 +30,6 @@ internal sealed class OverriddenOptions(ServerOptions options)
                 + "To keep them, list only the keys of your cache in --evict"];
         }
 
-        if (values.Overflow is { } listed) reported = [.. reported, .. QueueLibraries.FindGaps(listed)];
         return [.. reported.Except(before)];
     }
 }

@@ -23,7 +23,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
     private readonly CancellationTokenSource closed = new();
 #pragma warning restore CA2213
     private readonly CancellationTokenRegistration leaving;
-    private readonly WorkerCredit credit;
+    private readonly KeptCredit credit;
 
     /// <summary>Creates the connection. Its session waits while so many bytes of replies are unread.</summary>
     public RestConnection(HttpContext context, Grant grant, int bufferBytes)
@@ -41,8 +41,8 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
         Features.Set(context.Features.Get<IConnectionLifetimeNotificationFeature>());
         IDictionary<object, object?>? kept = context.Features.Get<IConnectionItemsFeature>()?.Items;
         var last = (KeptCredit?)(kept?.TryGetValue(typeof(KeptCredit), out object? known) is true ? known : null);
-        credit = last?.User == grant.Name && last.Token == grant.Token ? last.Credit : new WorkerCredit();
-        kept?[typeof(KeptCredit)] = new KeptCredit(grant.Name, grant.Token, credit);
+        credit = last?.User == grant.Name && last.Token == grant.Token ? last : new KeptCredit(grant.Name, grant.Token);
+        kept?[typeof(KeptCredit)] = credit;
         (Transport, ConnectionClosed) = (this, closed.Token);
         leaving = context.RequestAborted.Register(Abort);
     }
@@ -84,7 +84,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
             session.IsOverHttp = true;
             if (login is not null) session.Login.LogInAs(login);
             session.FollowLogin();
-            session.Credit = credit; // a worker pops a job with one request, and puts it back with the next
+            session.Credit = credit.Credit ??= session.Credit; // a worker pops a job with one request, and puts it back with the next
         });
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         memory.Dispose();
@@ -106,5 +106,8 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
     }
 
     /// <summary>The credit of an HTTP connection, with its login. A proxy may send the requests of several clients through it.</summary>
-    private sealed record KeptCredit(string User, string Token, WorkerCredit Credit);
+    private sealed record KeptCredit(string User, string Token)
+    {
+        public WorkerCredit? Credit { get; set; }
+    }
 }

@@ -305,11 +305,6 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return false;
     }
 
-    /// <summary>Notes that the present command removes a record or an item.</summary>
-    internal virtual void NoteRemoval()
-    {
-    }
-
     /// <summary>Sets an item, given its key in the tree. Returns true if it is new.</summary>
     internal virtual bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => TryChange(collection);
 
@@ -457,10 +452,7 @@ public enum CommandEnd
     /// <summary>The command does not make the state smaller, and memory or disk space is short.</summary>
     NoSpace,
 
-    /// <summary>The command adds to the keys of <c>--overflow</c>, and other keys need the rest of the memory.</summary>
-    NoBacklogMemory,
-
-    /// <summary>The command adds to the keys of <c>--overflow</c>, and their drain needs the rest of the disk space.</summary>
+    /// <summary>The command grows the data, and a drain needs the rest of the disk space.</summary>
     NoBacklogDisk,
 
     /// <summary>The command makes indexed keys larger, and the search indexes are at their limit.</summary>

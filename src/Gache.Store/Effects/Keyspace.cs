@@ -128,15 +128,24 @@ public abstract class Keyspace
         return null;
     }
 
-    /// <summary>Lets the present command use the reserve above the memory's limit, because workers need it to empty a queue.</summary>
-    /// <remarks>A command that removes a record may use half of it anyway.</remarks>
-    /// <param name="takesJobs">False if producers send the command, too. Otherwise the limit of <c>--overflow</c> does not apply.</param>
-    public virtual void AllowReserve(bool takesJobs = true)
+    /// <summary>Returns the quota of an application in bytes; 0 if it has none.</summary>
+    public virtual long QuotaOf(int application) => 0;
+
+    /// <summary>Begins a part of the command that moves or claims items. No limit refuses its own growth. Dispose the result at its end.</summary>
+    public virtual MoveScope BeginMove() => default;
+
+    /// <summary>Notes that the present command shortens a list, blocks on one, or reads as a consumer group.</summary>
+    public virtual void NotePop()
     {
     }
 
-    /// <summary>Notes that the present command puts a popped job back. It then counts as a worker's write, on any connection.</summary>
-    public virtual void NoteReturnedJob()
+    /// <summary>Notes that the present command trims so many items off a list or a sorted set. The limits take that for no removal.</summary>
+    public virtual void NoteTrim(long items)
+    {
+    }
+
+    /// <summary>Notes that the present command removes something, although no key may get shorter. It may then use the whole reserve.</summary>
+    public virtual void NoteRemoval()
     {
     }
 

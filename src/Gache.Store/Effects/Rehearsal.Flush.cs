@@ -142,12 +142,7 @@ public sealed partial class Rehearsal
         if (undo.Keep(slot, key.Span) is not { } old) return;
         changedBeforeFlush!.TryAdd(key, new ChangedKey(slot, SizeOf(old), ValueBytes: 0, Old: CountedSizeOf(slot, old)));
         growth -= SizeOf(old);
-        if (old.IsHead && CollectionHead.Parse(old.Value) is { IsCompact: false } head)
-        {
-            tally.NoteDropped(slot, key.Span, head);
-            growth -= head.Bytes;
-        }
-
+        if (old.IsHead && CollectionHead.Parse(old.Value) is { IsCompact: false } head) growth -= head.Bytes;
         table.Remove(slot, key.Span);
     }
 

@@ -139,7 +139,6 @@ public sealed partial class Rehearsal
         Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
         long added = old is { } replaced ? value.Length - replaced.ValueLength : CollectionHead.BytesOfItem(key.Length, value.Length);
         if (old is { Expires: true }) growth -= DueFields.BytesOf(key.Length);
-        tally.NoteItem(collection.Key.Span, old?.ValueLength ?? 0, value.Length);
         table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
         Note(collection, old is null ? 1 : 0, added);
         stores = true;
@@ -200,14 +199,12 @@ public sealed partial class Rehearsal
                 BlockRecord old = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
                 Spend(WorkOfKeptByte * old.LengthWithKey);
                 Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.ValueLength));
-                tally.NoteItem(collection.Key.Span, old.ValueLength, newLength: 0);
             }
 
             undo.KeepRange(in cursor.Path, range);
             table.RemoveRange(ref cursor.Path, range, mayReturn: true);
         }
 
-        NoteRemoval();
         CheckEntrySize();
         return !IsRefused;
     }
@@ -227,7 +224,6 @@ public sealed partial class Rehearsal
         Spend(WorkOfKeptByte * Math.Min(bytes, (long)items * BlockRecord.InlineBytesMax));
         Note(collection, -items, -bytes);
         changes += count - 1;
-        NoteRemoval();
         CheckEntrySize();
     }
 
@@ -238,7 +234,6 @@ public sealed partial class Rehearsal
         if (!WriteLimits.IsDiskLow) capacity = Math.Max(capacity, MaxGroupBytes - bytesOfParts - MaxEntryBytes);
         if (copiedBytes > capacity || !TryChange(collection)) return false;
         Drop(collection.Slot, collection.Head);
-        NoteRemoval();
         return true;
     }
 
@@ -278,10 +273,7 @@ public sealed partial class Rehearsal
     /// <summary>Lets apply drop the items of a head. They stay in the table until then, so no command reuses their id.</summary>
     private void Drop(int slot, BlockRecord record)
     {
-        if (!record.IsHead || IsRefused) return;
-        var head = CollectionHead.Parse(record.Value);
-        tally.NoteDropped(slot, record.Key, head);
-        Drop(slot, head);
+        if (record.IsHead && !IsRefused) Drop(slot, CollectionHead.Parse(record.Value));
     }
 
     private void Drop(int slot, in CollectionHead head)

@@ -59,11 +59,14 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <summary>The credit of the present command's connection. Set it after <see cref="BeginCommand"/>.</summary>
     public WorkerCredit? Credit { get; set; }
 
-    /// <summary>True if some limit treats workers better, so that commands need their <see cref="Credit"/>.</summary>
-    public bool UsesCredit => tally.HasListedKeys;
+    /// <summary>True if a limit is near, or there are quotas, so that commands need their <see cref="Credit"/>.</summary>
+    public bool UsesCredit => tally.IsOn;
 
     /// <summary>The argument for <see cref="WorkerCredit.Note"/>, if the last command was not refused.</summary>
-    public int CreditChange { get; private set; }
+    public CreditChange CreditChange { get => field with { Pops = tally.Pops }; private set; }
+
+    /// <summary>The net growth of the records by the commands since <see cref="Begin"/>, in bytes.</summary>
+    public long GrowthBytes => tally.BatchBytes;
 
     /// <summary>The bytes by which the commands since <see cref="Begin"/> have grown indexed keys.</summary>
     public long IndexedGrowthBytes { get; private set; }
@@ -108,7 +111,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         unsettledSlots.Clear();
         Events = Store.Events;
         ForgetChangedSlots();
-        (followsTimeEntry, needsEntry, IndexedGrowthBytes) = (false, false, 0);
+        (followsTimeEntry, needsEntry, IndexedGrowthBytes, tally.BatchBytes) = (false, false, 0, 0);
         (table.IsRehearsing, reservedBytes, changes, HasMessages, Found) = (true, 0, 0, false, null);
     }
 
@@ -143,15 +146,24 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (before, writtenBytes, growth, stores) = ((undo.Count, effects.Length, changes), 0, 0, false);
         (hasPadding, mayFillGroup) = (false, IsLong && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
-        (Credit, CreditChange) = (null, 0);
+        (Credit, CreditChange) = (null, default);
         tally.Begin();
     }
 
     /// <inheritdoc/>
-    public override void AllowReserve(bool takesJobs = true) => tally.Allow(ReserveShare.Whole, takesJobs);
+    public override long QuotaOf(int application) => Store.Applications.Find(application)?.MaxBytes ?? 0;
 
     /// <inheritdoc/>
-    public override void NoteReturnedJob() => tally.NoteReturnedJob();
+    public override MoveScope BeginMove() => new(this, growth);
+
+    /// <inheritdoc/>
+    public override void NotePop() => tally.Pops = true;
+
+    /// <inheritdoc/>
+    public override void NoteTrim(long items) => tally.NoteTrim(items);
+
+    /// <inheritdoc/>
+    public override void NoteRemoval() => tally.NoteRemoval();
 
     /// <inheritdoc/>
     public override void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
@@ -217,7 +229,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public override bool Remove(ReadOnlyMemory<byte> key)
     {
         if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return false;
-        tally.NoteRemoved(key.Span);
+        tally.NoteRemoval();
         return Clear(slot, key);
     }
 
@@ -279,8 +291,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         return entries;
     }
 
-    /// <inheritdoc/>
-    internal override void NoteRemoval() => tally.Allow(ReserveShare.Half);
+    /// <summary>Ends a <see cref="MoveScope"/>.</summary>
+    internal void EndMove(long growthBefore) => tally.NoteMove(growth - growthBefore);
 
     /// <inheritdoc/>
     private protected override bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record)
@@ -303,7 +315,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     private KeySize CountedSizeOf(int slot, BlockRecord old)
     {
-        KeySize size = tally.CountedSizeOf(slot, old, isOld: true);
+        KeySize size = tally.CountedSizeOf(old);
         return size.Bytes > 0 && IsOver(slot, old) ? size.AsHidden() : size;
     }
 
@@ -387,8 +399,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         WriteMessages();
         if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
         if (IsRefused) return;
-        if (mayFillGroup || tally.MayRefuse) Admit();
+        if (mayFillGroup || tally.MayRefuse(growth)) Admit();
         else CheckEntrySize();
+        if (!IsRefused) tally.BatchBytes += growth;
     }
 
     /// <summary>Writes one effect for each key that the command changed, however often it did.</summary>
@@ -408,7 +421,6 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             {
                 (stores, growth) = (true, growth + SizeOf(now));
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
-                if (kind == EffectKind.SetDue) AllowReserve(takesJobs: false); // an expiry will free the memory
                 if (hasCopiedValues && NamesSource(key, change)) continue;
                 if (change.Edited is { Edits: { IsEmpty: false } edits })
                 {
@@ -423,11 +435,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 else if (change.Kept is { Count: > 0 } kept) WriteKeptRanges(key.Span, now, kept);
                 else Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = kind == EffectKind.SetDue ? default : now.Value });
             }
-            else if (change.OldBytes > 0)
-            {
-                NoteRemoval();
-                Write(new KeyEffect(EffectKind.Remove, key.Span));
-            }
+            else if (change.OldBytes > 0) Write(new KeyEffect(EffectKind.Remove, key.Span));
         }
 
         changes += changed.Count;
@@ -435,20 +443,21 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     private void Admit()
     {
-        if (tally.IsOn)
+        tally.NoteGrowth(growth, isMade: true);
+        foreach ((ReadOnlyMemory<byte> key, ChangedKey first) in changedBeforeFlush ?? []) changed.GetOrAdd(key) = first;
+        foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed.Entries)
         {
-            foreach ((ReadOnlyMemory<byte> key, ChangedKey first) in changedBeforeFlush ?? []) changed.GetOrAdd(key) = first;
-            foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed.Entries)
-            {
-                bool exists = table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord record);
-                KeySize now = exists ? tally.CountedSizeOf(change.Slot, record, isOld: false) : default;
-                tally.NoteKey(key.Span, change.Old, now, hasNewValue: change.ValueBytes is not null);
-            }
+            // Far from the limits, the old size was not measured. A key that takes the store there at once counts as new.
+            bool exists = table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord record);
+            KeySize now = !exists ? default : tally.ComesNear(growth) ? tally.SizeOf(record) : tally.CountedSizeOf(record);
+            tally.NoteKey(key.Span, change.Old, now, hasNewValue: change.ValueBytes is not null);
         }
 
-        WriteCost cost = tally.End(growth, stores, Credit, out int creditChange);
-        (CreditChange, cost.IsGroup) = (creditChange, mayFillGroup && cost.Bytes > MaxEntryBytes);
-        Refuse(tally.Limits.Decide(cost, IsLong ? null : IndexedGrowthBytes));
+        WriteCost cost = tally.End(stores, Credit) with { FillsEntries = mayFillGroup && growth > MaxEntryBytes };
+        CommandEnd end = tally.Present.Decide(cost, IsLong ? null : IndexedGrowthBytes);
+        if (end != CommandEnd.Done) tally.NoteEnd(cost, end);
+        else if (Credit is not null) CreditChange = tally.ChangeOf(cost, Credit);
+        Refuse(end);
         WaitsForIndexes = Verdict == CommandEnd.EntryFull;
         CheckEntrySize();
         if (!IsRefused) IndexedGrowthBytes += Math.Max(0, cost.IndexedBytes ?? 0);
@@ -468,7 +477,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
     /// <param name="Source">The key that had its last value before the command; empty if the value is no such copy.</param>
     /// <param name="Kept">The rest of its document or string from before the command, if only splices have changed it.</param>
-    /// <param name="Old">Its size before the command, if a limit of listed or indexed keys counts it.</param>
+    /// <param name="Old">Its size before the command, if a limit needs it.</param>
     private record struct ChangedKey(
         int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null,
         ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null, KeySize Old = default);

@@ -57,11 +57,7 @@ public sealed partial class Collection
     {
         keys.Spend(WorkOfRank + Compact!.Bytes.Length);
         if (!keys.TryChange(this)) return false;
-        if (replaces)
-        {
-            if (value.Length <= Compact.ValueAt(rank).Length) keys.NoteRemoval(); // such a text may need more bytes than a number
-            Compact.SetValue(rank, value);
-        }
+        if (replaces) Compact.SetValue(rank, value);
         else Compact.Add(rank, name, value);
 
         Items = Compact.Count;
@@ -106,7 +102,6 @@ public sealed partial class Collection
     {
         keys.Spend(WorkOfRank + Compact!.Bytes.Length);
         if (!keys.TryChange(this)) return false;
-        keys.NoteRemoval();
         Compact.Remove((int)first, (int)number);
         Items = Compact.Count;
         return true;

@@ -61,7 +61,7 @@ public sealed partial class Collection
             if (reader.Next().SequenceEqual(element)) new CompactEdit(i - removed++, 1, default, default).WriteTo(edits);
 
         if (removed == run.Elements) RemoveFrom(run.Key, 1);
-        else if (removed > 0) EditRun(run.Key, edits, removes: true);
+        else if (removed > 0) EditRun(run.Key, edits);
         return removed;
     }
 
@@ -76,14 +76,13 @@ public sealed partial class Collection
     {
         ByteWriter edits = BeginRunEdits();
         edit.WriteTo(edits);
-        EditRun(key, edits, removes: edit.Removed > 0);
+        EditRun(key, edits);
     }
 
     [SkipLocalsInit]
-    private void EditRun(ReadOnlySpan<byte> key, ByteWriter edits, bool removes)
+    private void EditRun(ReadOnlySpan<byte> key, ByteWriter edits)
     {
         if (!Exists) TakeNewId();
-        if (removes) keys.NoteRemoval();
         keys.EditRun(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), edits.Written);
     }
 }

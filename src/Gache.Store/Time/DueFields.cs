@@ -79,6 +79,18 @@ internal sealed class DueFields(NativeLedger ledger)
         return samples == 0 ? 0 : bytes * count / samples;
     }
 
+    /// <summary>Returns the exact result of <see cref="EstimateBytes"/>. It reads all names of the hash.</summary>
+    public long CountBytes(int tree, ulong id)
+    {
+        if (trees is null) return 0;
+        Span<byte> prefix = ItemKeys.Prefix(id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        (BlockCursor cursor, long bytes) = (default, 0);
+        for (cursor.SeekFrom(trees, tree, prefix); cursor.IsAtPrefix(prefix); cursor.MoveNext())
+            bytes += KeyMemory.OfItem(cursor.Record.Key.Length, sizeof(ulong));
+
+        return bytes;
+    }
+
     /// <summary>Finds the expired fields of a hash. The result is valid until a change.</summary>
     public ExpiredFields FindExpired(int tree, ulong id, PassedTime now)
     {

@@ -1,73 +1,74 @@
-using System.Runtime.CompilerServices;
 using Gache.Store.Backlogs;
 using Gache.Store.Blocks;
 using Gache.Store.Effects;
 using Gache.Store.Items;
-using Gache.Store.Overflow;
 using Gache.Store.Settings;
-using Gache.Store.Slots;
 
 namespace Gache.Store.WriteLimits;
 
 /// <summary>Computes the cost of a plain write or a rehearsed command from the sizes of the keys that it changes.</summary>
+/// <remarks>For each command, call <see cref="Begin"/>, then <see cref="NoteGrowth"/>, each <see cref="NoteKey"/>, and <see cref="End"/>.</remarks>
 internal sealed class CostTally(KeyValueStore store)
 {
-    /// <summary>So many items of a dropped collection tell which share of it was in large values.</summary>
-    private const int MaxSampledItems = 64;
+    /// <summary>A hash with no more fields is a job or a session. Its new fields are no backlog.</summary>
+    private const int SmallHashFields = 128;
 
-    /// <summary>A collection with no more items is no backlog, but a marker, a job's log or the jobs in progress.</summary>
-    private const int ShortQueueItems = 100;
-
+    private BatchLimits limits = BatchLimits.None;
+    private long farBytes = long.MaxValue;
+    private bool isAlwaysOn;
     private WriteCost cost;
-    private (int Keys, long Items, long HiddenBytes, bool GrowsQueue, bool GrowsStream, bool HasNewJob, bool IsOnlyForWorkers) listed;
+    private Facts facts;
 
-    /// <summary>The limits of the rehearsal.</summary>
+    /// <summary>The limits at the beginning of the batch.</summary>
     public BatchLimits Limits
     {
-        get;
-        set
-        {
-            (field, IsOn) = (value, value.Backlog is not null || value.Indexed is not null || store.Applications.HasQuotas);
-            MayRefuse = IsOn || value.IsShort;
-        }
-    } = BatchLimits.None;
-
-    /// <summary>True if the limits need to know of each changed key.</summary>
-    public bool IsOn { get; private set; }
-
-    /// <summary>False if every command of one entry passes, whatever its cost.</summary>
-    public bool MayRefuse { get; private set; }
-
-    /// <summary>True with <c>--overflow</c> or a quota.</summary>
-    public bool HasListedKeys => Limits.Backlog is not null || store.Applications.HasQuotas;
-
-    /// <summary>Begins a command.</summary>
-    public void Begin() => (cost, listed) = (default, default);
-
-    /// <summary>Lets the command use a share of the reserve, unless it may use more already.</summary>
-    public void Allow(ReserveShare share, bool movesJobs = false)
-    {
-        if (share > cost.Reserve) cost.Reserve = share;
-        cost.MovesJobs |= movesJobs;
+        get => limits;
+        set => (limits, farBytes, isAlwaysOn) = (value, value.FarBytes, value.Indexed is not null || store.Applications.HasQuotas);
     }
 
-    /// <summary>Notes that the command removes a key, even if it creates that key again.</summary>
-    public void NoteRemoved(ReadOnlySpan<byte> key) => cost.IsOfWorker |= IsOn && IsListed(key);
+    /// <summary>The limits of the present command.</summary>
+    public BatchLimits Present => limits.After(BatchBytes);
 
-    /// <summary>Notes that the command puts a popped job back, in a way that no producer uses.</summary>
-    public void NoteReturnedJob() => listed.IsOnlyForWorkers = true;
+    /// <summary>The net growth by the commands of the batch that were not refused, in bytes.</summary>
+    public long BatchBytes { get; set; }
 
-    /// <summary>Returns true if a limit of listed or indexed keys counts a key that has a value of this type.</summary>
-    public bool Counts(ReadOnlySpan<byte> key, ValueKind kind) => IsListed(key) || IsIndexed(key, kind);
+    /// <summary>True if the limits need to know of each changed key.</summary>
+    public bool IsOn => isAlwaysOn || IsNear;
+
+    /// <summary>True if the present command has shortened a list, blocked on one, or read as a consumer group.</summary>
+    public bool Pops { get => facts.Pops; set => facts.Pops = value; }
+
+    private bool IsNear => ComesNear(0);
+
+    private bool Removes => facts.Removes || facts.RemovedItems > 0;
+
+    /// <summary>Returns false if a command of one entry with this growth passes, whatever its keys are.</summary>
+    public bool MayRefuse(long growthBytes) => IsOn || ComesNear(growthBytes);
+
+    /// <summary>Returns true if the store is near the node's limit after this growth.</summary>
+    public bool ComesNear(long growthBytes) => Math.Max(0, BatchBytes) + growthBytes >= farBytes;
+
+    /// <summary>Begins a command.</summary>
+    public void Begin() => facts = default;
+
+    /// <summary>Notes that a part of the command has moved or claimed items, and has grown the records by so many bytes.</summary>
+    public void NoteMove(long growthBytes) => facts.MovedBytes = (facts.MovedBytes ?? 0) + Math.Max(0, growthBytes);
+
+    /// <summary>Notes that the command removes a key or an entry of a stream, even if it adds that again.</summary>
+    public void NoteRemoval() => facts.Removes = true;
+
+    /// <summary>Notes that the command has trimmed so many items. Producers trim, too, so that counts as no removal.</summary>
+    public void NoteTrim(long items) => facts.RemovedItems -= items;
+
+    /// <summary>Returns true if the limit of the indexes counts a key that has a value of this type.</summary>
+    public bool IsIndexed(ReadOnlySpan<byte> key, ValueKind kind) => limits.Indexed is not null && store.Indexes!.Cover(key, kind);
 
     /// <summary>Returns the size that a key would have with a string or a head of this length, without items.</summary>
     public KeySize SizeOf(ReadOnlySpan<byte> key, ValueKind kind, int valueBytes, bool expires) => new(
-        kind, expires, Items: 1, KeyMemory.OfKey(key.Length, valueBytes, expires),
-        OverflowBytes: kind != ValueKind.Json && store.Cold.MayHold(key) ? ColdValues.BytesThatMayLeave(valueBytes) : 0,
-        IndexedBytes: IsIndexed(key, kind) ? key.Length + valueBytes : 0);
+        kind, expires, Items: 1, KeyMemory.OfKey(key.Length, valueBytes, expires), IsIndexed(key, kind) ? key.Length + valueBytes : 0);
 
-    /// <summary>Returns the size of a stored key. An old value knows whether it may leave memory, and a new one not yet.</summary>
-    public KeySize SizeOf(int slot, BlockRecord record, bool isOld)
+    /// <summary>Returns the size of a stored key.</summary>
+    public KeySize SizeOf(BlockRecord record)
     {
         CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
         CollectionSize items = head?.Size ?? new StoredBytes(record).Size(out _);
@@ -75,130 +76,113 @@ internal sealed class CostTally(KeyValueStore store)
         return size with
         {
             Items = items.Kind is ValueKind.String or ValueKind.Json ? 1 : items.Count,
-            Bytes = KeyMemory.Of(store.Table, slot, record),
-            OverflowBytes = record.IsHead || (isOld && !new ValueRef(record, store.Ledger).MayLeaveMemory) ? 0 : size.OverflowBytes,
+            Bytes = size.Bytes + (head?.ItemBytes ?? 0),
             IndexedBytes = size.IndexedBytes == 0 ? 0 : size.IndexedBytes + (head?.ItemBytes ?? 0),
         };
     }
 
-    /// <summary>Returns a growth of a key that the memory limit, its quota and the limit of listed keys allow any writer.</summary>
-    public long FreeBytesFor(ReadOnlySpan<byte> key) => Math.Min(
-        Limits.WritableBytes,
-        QuotaOwnerOf(key) is { } owner ? (owner.MaxBytes / 100 * BatchLimits.ProducerPercent) - store.Table.Applications.Of(owner.Id)
-        : Limits.Backlog is { } backlog && IsListed(key) ? (backlog.LimitBytes / 100 * BatchLimits.ProducerPercent) - backlog.UsedBytes
-        : long.MaxValue);
-
-    /// <summary>Returns the size of a stored key; the default if neither a quota nor a limit of listed or indexed keys counts it.</summary>
-    public KeySize CountedSizeOf(int slot, BlockRecord record, bool isOld) =>
-        IsOn && (IsListed(record.Key) || QuotaOwnerOf(record.Key) is not null
-            || (Limits.Indexed is not null && IsIndexed(record.Key, KeyValueStore.KindOf(record))))
-            ? SizeOf(slot, record, isOld)
+    /// <summary>Returns the size of a stored key; the default if no limit needs it.</summary>
+    public KeySize CountedSizeOf(BlockRecord record) =>
+        IsNear || QuotaOwnerOf(record.Key) is not null || (limits.Indexed is not null && IsIndexed(record.Key, KeyValueStore.KindOf(record)))
+            ? SizeOf(record)
             : default;
 
-    /// <summary>Notes the sizes of a key before and after the command. If only its expiry changes, no size counts.</summary>
+    /// <summary>Returns a growth of a key that the node's limit and its quota allow any writer.</summary>
+    public long FreeBytesFor(ReadOnlySpan<byte> key) => Math.Min(
+        limits.Node.MaxBytes - Present.Node.UsedBytes,
+        QuotaOwnerOf(key) is { } owner ? Limit.OfQuota(store.Table.Applications.Of(owner.Id), owner.MaxBytes).BytesUntilNear : long.MaxValue);
+
+    /// <summary>Notes the net growth of the records by the command.</summary>
+    /// <param name="growthBytes">The growth.</param>
+    /// <param name="isMade">True if the table has the command's changes.</param>
+    public void NoteGrowth(long growthBytes, bool isMade) => (cost, facts.IsMade) = (new WriteCost { Bytes = growthBytes }, isMade);
+
+    /// <summary>Notes the sizes of a key before and after the command. If only its expiry changes, it adds to no group.</summary>
     public void NoteKey(ReadOnlySpan<byte> key, in KeySize old, in KeySize now, bool hasNewValue)
     {
         if (hasNewValue && old.IndexedBytes + now.IndexedBytes > 0)
             cost.IndexedBytes = (cost.IndexedBytes ?? 0) + now.IndexedBytes - old.IndexedBytes;
 
-        if (QuotaOwnerOf(key) is { } owner)
-        {
-            long growth = (cost.Quota?.GrowthBytes ?? 0) + (hasNewValue ? now.Bytes - old.Bytes : 0);
-            long used = cost.Quota?.UsedBytes ?? store.Table.Applications.Of(owner.Id); // that count includes the rehearsed command
-            cost.Quota = new QuotaUse(owner.Id, owner.MaxBytes, growth, used - (now.Bytes - old.Bytes));
-        }
+        facts.Keys++;
+        if (old.IsHidden && hasNewValue) facts.HiddenBytes += old.Bytes;
+        if (old.Kind != ValueKind.Stream || now.Items == 0) facts.RemovedItems += Math.Max(0, old.Items - now.Items);
+        facts.ListItems += now.ListItems - old.ListItems;
+        bool isLonger = now.Items > old.Items;
+        cost.LengthensQueue |= isLonger && now.Kind is ValueKind.List or ValueKind.SortedSet or ValueKind.Stream;
+        facts.LengthensStream |= isLonger && now.Kind == ValueKind.Stream;
+        bool grows = hasNewValue && (now.Bytes > old.Bytes || (old.IsHidden && now.Bytes > 0));
+        if (grows && cost.BigGroup is null) cost.BigGroup = FindBigGroup(GroupCensus.AllKeys, Present.Node, key, old, now);
+        if (QuotaOwnerOf(key) is not { } owner) return;
 
-        if (!IsListed(key)) return;
-        listed.Keys++;
-        cost.ListedBytes = (cost.ListedBytes ?? 0) + (hasNewValue ? now.Bytes - old.Bytes : 0);
-        if (old.IsHidden && hasNewValue) listed.HiddenBytes += old.Bytes;
-        cost.OverflowBytes += hasNewValue ? now.OverflowBytes - old.OverflowBytes : 0;
-        cost.Expires |= now.Expires;
-        cost.IsOfWorker |= now.Items < old.Items && now.Kind != ValueKind.Stream; // producers trim streams
-        listed.Items += now.QueuedItems - old.QueuedItems;
-        listed.IsOnlyForWorkers |= QueueLibraries.IsOnlyForWorkers(key, now.Kind);
-        listed.HasNewJob |= old.Items == 0 && QueueLibraries.IsJob(key, now.Kind);
-
-        // A quota is small, so a few short queues could take the space that a worker needs to start.
-        bool isQueue = now.Items > ShortQueueItems || (cost.Quota is not null && !QueueLibraries.HoldsNoJobs(key));
-        if (!isQueue || now.Items <= old.Items) return;
-        listed.GrowsQueue |= now.Kind is ValueKind.List or ValueKind.SortedSet;
-        listed.GrowsStream |= now.Kind is ValueKind.Stream;
-    }
-
-    /// <summary>Notes that an item of a key has changed its length. A missing one has the length 0.</summary>
-    public void NoteItem(ReadOnlySpan<byte> key, int oldLength, int newLength)
-    {
-        int bytes = ColdValues.BytesThatMayLeave(newLength) - ColdValues.BytesThatMayLeave(oldLength);
-        if (bytes != 0 && store.Cold.MayHold(key)) cost.OverflowBytes += bytes;
-    }
-
-    /// <summary>Notes the large values of a key's collection that is dropped. For one with many items, this is an estimate.</summary>
-    [SkipLocalsInit]
-    public void NoteDropped(int slot, ReadOnlySpan<byte> key, in CollectionHead head)
-    {
-        if (head.IsCompact || head.Bytes <= BlockRecord.InlineBytesMax || !store.Cold.MayHold(key)) return;
-        Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
-        Unsafe.SkipInit(out BlockCursor cursor);
-        cursor.SeekFrom(store.Table.Blocks, Trees.ItemsOf(slot), prefix);
-        (long sampledBytes, long largeBytes) = (0, 0);
-        for (int left = MaxSampledItems; left > 0 && cursor.IsAtPrefix(prefix); left--, cursor.MoveNext())
-        {
-            sampledBytes += CollectionHead.BytesOfItem(cursor.Record.Key.Length, cursor.Record.ValueLength);
-            largeBytes += ColdValues.BytesThatMayLeave(cursor.Record.ValueLength);
-        }
-
-        if (largeBytes > 0) cost.OverflowBytes -= (long)(largeBytes * (head.Bytes / (double)sampledBytes));
+        long usedBytes = store.Table.Applications.Of(owner.Id) - (facts.IsMade ? cost.Bytes : 0);
+        QuotaUse quota = cost.Quota ?? new(owner.Id, Limit.OfQuota(usedBytes, owner.MaxBytes), cost.Bytes, BigGroup: null);
+        if (!hasNewValue && now.Expires && !old.Expires) quota = quota with { GrowthBytes = quota.GrowthBytes - sizeof(ulong) };
+        if (grows && quota.BigGroup is null) quota = quota with { BigGroup = FindBigGroup(owner.Id, quota.Limit, key, old, now) };
+        cost.Quota = quota;
     }
 
     /// <summary>Returns the cost of the command.</summary>
-    /// <param name="growthBytes">Its net growth of the state.</param>
     /// <param name="stores">False if it only removes keys.</param>
     /// <param name="credit">The credit of its connection; null if it has none.</param>
-    /// <param name="creditChange">The argument for <see cref="WorkerCredit.Note"/>, if the command takes effect.</param>
-    public WriteCost End(long growthBytes, bool stores, WorkerCredit? credit, out int creditChange)
+    public WriteCost End(bool stores, WorkerCredit? credit)
     {
-        (cost.Stores, cost.Bytes, creditChange) = (stores, growthBytes - Math.Min(0, cost.OverflowBytes), 0);
-        if (cost.ListedBytes is not { } listedBytes) return cost;
-        long bytes = Math.Min(listedBytes, growthBytes); // a move from an unlisted key does not grow the store
-        cost.ListedBytes = cost.Quota is null ? bytes : null; // the limits of --overflow do not hold for an application
-
-        // A stream beside other keys is a log of events, and no queue.
-        cost.LengthensQueue = listed.HasNewJob || (listed.Items > 0 && (listed.GrowsQueue || (listed.GrowsStream && listed.Keys == 1)));
-
-        // The memory that hidden or unlisted keys free holds no job, so a credit gets none of it.
-        long jobBytes = Math.Min(listedBytes + listed.HiddenBytes, Math.Max(0, growthBytes + listed.HiddenBytes));
-        bool counts = jobBytes < 0 ? cost.IsOfWorker : !listed.IsOnlyForWorkers;
-        cost.IsOfWorker |= listed.IsOnlyForWorkers || (bytes > 0 && credit?.PaysFor(bytes) is true);
-        if (credit is null) return cost;
-
-        // A worker that adds follow-up jobs must keep its allowance for the day on which it needs it.
-        if (counts) creditChange = (int)Math.Clamp(jobBytes, -int.MaxValue, int.MaxValue);
-        if (creditChange > credit.TakenBytes && Limits.Decide(cost, null) == CommandEnd.Done) creditChange = credit.TakenBytes;
-        return cost with { IsAllowed = credit.Allows(bytes) };
+        cost.Stores = stores;
+        cost.IsMove = cost.Bytes <= facts.MovedBytes + GrowthRule.BytesBesideMove;
+        cost.IsPaid = Removes || (cost.Bytes > 0 && credit?.PaysFor(cost.Bytes) is true);
+        cost.Enqueues = facts.ListItems > 0 || (facts.LengthensStream && facts.Keys == 1);
+        cost.HasPopped = (cost.BigGroup ?? cost.Quota?.BigGroup) is not null && credit is { HasPopped: true };
+        cost.OverdraftBytes = credit?.OverdraftBytes;
+        return cost;
     }
 
-    /// <summary>Returns true for a key that may hold jobs: one of <c>--overflow</c>, or one under a quota that is not evicted.</summary>
-    private bool IsListed(ReadOnlySpan<byte> key) =>
-        QuotaOwnerOf(key) is { } owner ? owner.Evict?.Names(key) is not true : Limits.Backlog?.Keys.Contains(key) is true;
+    /// <summary>Returns the effect that the command has on the credit of its connection, if it is not refused.</summary>
+    public CreditChange ChangeOf(in WriteCost ended, WorkerCredit credit)
+    {
+        // The bytes that hidden keys free held no job, so the credit gets none of them.
+        long bytes = ended.Bytes > 0 ? Math.Min(ended.Bytes, credit.TakenBytes) : Removes ? Math.Min(0, ended.Bytes + facts.HiddenBytes) : 0;
+        BatchLimits present = Present;
+        bool overdraws = present.AtNode(ended) == Admission.Overdraws || BatchLimits.AtQuota(ended) == Admission.Overdraws;
+        bool isBelow = !present.Node.IsReached && ended.Quota is not { Limit.IsReached: true };
+        long overdraft = overdraws ? ended.Bytes : isBelow ? -credit.OverdraftBytes : 0;
+        return new CreditChange((int)Math.Max(bytes, -int.MaxValue), (int)Math.Min(overdraft, int.MaxValue));
+    }
+
+    /// <summary>Tells the census which group a refused write would have grown.</summary>
+    public void NoteEnd(in WriteCost ended, CommandEnd end)
+    {
+        if (end == CommandEnd.NoQuota && ended.Quota is { BigGroup: { } own } quota) store.Groups.Refused?.Invoke(quota.Application, own);
+        if (end is CommandEnd.NoSpace or CommandEnd.NoBacklogDisk && ended.BigGroup is { } group && !limits.IsDiskLow)
+            store.Groups.Refused?.Invoke(GroupCensus.AllKeys, group);
+    }
+
+    private KeyGroup? FindBigGroup(int application, in Limit limit, ReadOnlySpan<byte> key, in KeySize old, in KeySize now)
+    {
+        if (limit.UsedBytes + cost.Bytes <= limit.MaxBytes) return null;
+        long bigBytes = GrowthRule.BigBytesAt(limit);
+        if (now.Bytes > bigBytes) return KeyGroup.Of(key, now.Kind);
+        bool isSmallHash = now is { Kind: ValueKind.Hash, Items: <= SmallHashFields } && old.Items > 0;
+        return isSmallHash ? null : store.Groups.FindBig(application, key, now.Kind, isNew: old.Items == 0, bigBytes);
+    }
 
     private ApplicationOptions? QuotaOwnerOf(ReadOnlySpan<byte> key) =>
         Databases.ApplicationOf(key) is > 0 and var id && store.Applications.Find(id) is { MaxBytes: > 0 } owner ? owner : null;
 
-    private bool IsIndexed(ReadOnlySpan<byte> key, ValueKind kind) => Limits.Indexed is not null && store.Indexes!.Cover(key, kind);
+    /// <summary>What the present command has done so far. <c>MovedBytes</c> is null unless it has moved or claimed something.</summary>
+    private record struct Facts(
+        int Keys, long RemovedItems, long ListItems, long HiddenBytes, long? MovedBytes, bool Removes, bool LengthensStream, bool Pops,
+        bool IsMade);
 }
 
 /// <summary>The amounts of one key that the limits count. A missing key has the default.</summary>
 /// <param name="Kind">Its type.</param>
 /// <param name="Expires">True if it has an expiry.</param>
 /// <param name="Items">The number of its items; 1 if it is no collection.</param>
-/// <param name="Bytes">Its memory, with its items.</param>
-/// <param name="OverflowBytes">The length of its string, if that may leave memory.</param>
+/// <param name="Bytes">Its size, with its items.</param>
 /// <param name="IndexedBytes">The length of its name, value and items; 0 if no index takes it.</param>
-internal readonly record struct KeySize(ValueKind Kind, bool Expires, long Items, long Bytes, int OverflowBytes, long IndexedBytes)
+internal readonly record struct KeySize(ValueKind Kind, bool Expires, long Items, long Bytes, long IndexedBytes)
 {
-    /// <summary>The number of its items if it can be a queue; else 0.</summary>
-    public long QueuedItems => Kind is ValueKind.List or ValueKind.SortedSet or ValueKind.Stream ? Items : 0;
+    /// <summary>The number of its items if it is a list; else 0.</summary>
+    public long ListItems => Kind == ValueKind.List ? Items : 0;
 
     /// <summary>True if the key is flushed or has expired, and is not deleted yet.</summary>
     public bool IsHidden { get; private init; }

@@ -1,3 +1,5 @@
+using Gache.Primitives;
+using Gache.Store.Backlogs;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -11,30 +13,44 @@ namespace Gache.Store.WriteLimits;
 /// <param name="store">The applied state. Writes that are under way do not count.</param>
 public sealed class PlainCost(KeyValueStore store)
 {
+    /// <summary>Stands for the keys of a command that has no names, such as a part of a slot.</summary>
+    private static readonly KeyGroup AnyKeys = new(Databases.None, ValueKind.String, "");
+
     private readonly CostTally tally = new(store);
+    private readonly List<(ReadOnlyMemory<byte> Key, KeySize Old, KeySize Now, bool HasNewValue)> changed = [];
+    private readonly ByteWriter names = new();
     private long growth;
 
     /// <summary>Returns the cost of an encoded command that <see cref="Command.NeedsSpace"/>.</summary>
     /// <param name="command">The command.</param>
-    /// <param name="limits">The limits of its batch. Finding an old value takes time, so a key that they ignore costs nothing.</param>
+    /// <param name="limits">The limits that are left. Finding an old value takes time, so far from them the length is the cost.</param>
     /// <param name="isLogApplied">False if entries before its batch may still change the old value.</param>
     public WriteCost Of(ReadOnlySpan<byte> command, in BatchLimits limits, bool isLogApplied = true)
     {
         var kind = (CommandKind)command[0];
-        if (!limits.IsShort && limits.Backlog is null && kind != CommandKind.SetDocument) return default;
+        bool isFar = command.Length < limits.FarBytes;
+        if (isFar && (kind != CommandKind.SetDocument || limits.Indexed is null)) return new WriteCost { Bytes = command.Length };
 
         // The rest of a slot that is already handed over has no other place.
         if (!(kind.IsOfKey() || kind == CommandKind.Txn) || !Command.TryParse(command, out CommandView view))
-            return new WriteCost { Stores = true, Bytes = Command.IsOfHandedSlot(command) ? 0 : command.Length };
+        {
+            int bytes = Command.IsOfHandedSlot(command) ? 0 : command.Length;
+            return new WriteCost { Stores = true, Bytes = bytes, BigGroup = AnyKeys, LengthensQueue = true };
+        }
 
         tally.Limits = kind == CommandKind.SetDocument ? limits : limits with { Indexed = null }; // no other write grows an index
         WriteCost cost = default;
         WriteOptionsView options = default;
+        Begin();
         if (kind == CommandKind.Txn && TxnView.TryParse(view.Value, out TxnView txn))
         {
             // Either branch may run, so the one that the limits refuse counts.
             cost = Of(txn, txn.Then);
-            if (limits.Decide(cost, null) == CommandEnd.Done && txn.Else.Length > 0) cost = Of(txn, txn.Else);
+            if (limits.Decide(cost, null) == CommandEnd.Done && txn.Else.Length > 0)
+            {
+                WriteCost other = Of(txn, txn.Else);
+                if (other.Bytes > cost.Bytes || limits.Decide(other, null) != CommandEnd.Done) cost = other;
+            }
         }
         else if (kind != CommandKind.Txn && (view.Options.IsEmpty || WriteOptionsView.TryParse(view.Options, out options)))
         {
@@ -45,13 +61,21 @@ public sealed class PlainCost(KeyValueStore store)
         // A write whose condition fails fills the log, and frees nothing.
         if (limits.IsDiskLow && (kind == CommandKind.Txn || !view.Options.IsEmpty)) cost.Bytes = Math.Max(0, cost.Bytes);
 
-        // A pending RENAME may take the old value to another key. Such errors add up, so they get only half of the reserve.
-        bool mayGrow = !isLogApplied && limits.WritableBytes <= 0 && limits.UsedReserve >= 0.5 && kind != CommandKind.Touch;
+        // A pending RENAME may take the old value to another key. Such errors add up, so they get only three quarters of the reserve.
+        bool mayGrow = !isLogApplied && limits.Node.UsedReserve >= 0.75 && kind != CommandKind.Touch && cost.Bytes <= 0;
+        if (mayGrow) cost.BigGroup = AnyKeys;
         return mayGrow || Command.IsKeyed(command) ? cost with { Bytes = Math.Max(1, cost.Bytes) } : cost; // a keyed answer is kept
+    }
+
+    /// <summary>Notes the decision about a write, so that the alarm can name a refused group.</summary>
+    public void NoteEnd(in WriteCost cost, CommandEnd end)
+    {
+        if (!ReferenceEquals(cost.BigGroup, AnyKeys)) tally.NoteEnd(cost, end);
     }
 
     private WriteCost Of(in TxnView txn, TxnOperationAt[] branch)
     {
+        Begin();
         foreach (TxnOperationAt one in branch)
         {
             CommandKind kind = one.Kind switch
@@ -67,24 +91,29 @@ public sealed class PlainCost(KeyValueStore store)
         return End();
     }
 
+    private void Begin()
+    {
+        tally.Begin();
+        changed.Clear();
+        names.Clear();
+        growth = 0;
+    }
+
     private void Note(ReadOnlySpan<byte> key, CommandKind kind, ReadOnlySpan<byte> bytes, ulong ttl, bool keepsTtl, CounterTerms? counter)
     {
         ValueKind type = kind == CommandKind.SetDocument ? ValueKind.Json : ValueKind.String;
-        if (!tally.Limits.IsShort && !tally.Counts(key, type)) return;
         int slot = Slot.Of(key);
         bool exists = store.TryGet(slot, key, out ValueRef value);
-        KeySize old = store.Table.Blocks.TryFind(slot, key, out BlockRecord record) ? tally.SizeOf(slot, record, isOld: true) : default;
+        KeySize old = store.Table.Blocks.TryFind(slot, key, out BlockRecord record) ? tally.SizeOf(record) : default;
         if (!exists) old = old.AsHidden();
         KeySize now = kind switch
         {
             CommandKind.Delete => default,
-            CommandKind.Touch => old with { Bytes = old.Bytes + (exists && !old.Expires ? KeyMemory.OfDueKey(key.Length) : 0) },
+            CommandKind.Touch => old with { Bytes = old.Bytes + (exists && !old.Expires ? sizeof(ulong) : 0), Expires = exists },
             _ => tally.SizeOf(key, type, StoredLength(kind, bytes, counter, value), ttl > 0 || (keepsTtl && value.Expires)),
         };
-        if (store.NeedsStringRecord(bytes)) now = now with { OverflowBytes = 0 }; // a head never leaves memory
-        tally.NoteKey(key, old, now, hasNewValue: kind != CommandKind.Touch);
-        if (kind == CommandKind.Touch) tally.Allow(ReserveShare.Whole); // the holder of a lock must be able to renew it
-        else if (kind == CommandKind.Delete && exists) tally.Allow(ReserveShare.Half);
+        names.WriteBytes(key);
+        changed.Add((names.WrittenMemory[^key.Length..], old, now, kind != CommandKind.Touch));
 
         // Many writes under way may count on the same old key. So one key never pays for the growth of another.
         long added = now.Bytes - old.Bytes;
@@ -93,10 +122,11 @@ public sealed class PlainCost(KeyValueStore store)
 
     private WriteCost End()
     {
-        WriteCost cost = tally.End(growth, stores: true, credit: null, out _);
-        tally.Begin();
-        growth = 0;
-        return cost;
+        tally.NoteGrowth(growth, isMade: false);
+        foreach ((ReadOnlyMemory<byte> key, KeySize old, KeySize now, bool hasNewValue) in changed)
+            tally.NoteKey(key.Span, old, now, hasNewValue);
+
+        return tally.End(stores: true, credit: null);
     }
 
     /// <summary>Returns the length of the bytes that the key's record holds after a write.</summary>

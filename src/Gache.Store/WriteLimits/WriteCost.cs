@@ -1,107 +1,50 @@
+using Gache.Store.Backlogs;
+
 namespace Gache.Store.WriteLimits;
 
-/// <summary>The growth of each limited amount by a plain write or a rehearsed command.</summary>
+/// <summary>The facts about a plain write or a rehearsed command by which the limits decide.</summary>
 public record struct WriteCost
 {
-    private const int LargeBytes = 4_096;
-    private const int SmallBytes = 256;
-
-    /// <summary>False if the write only removes keys. The node's own limits never refuse it then.</summary>
+    /// <summary>False if the write only removes keys. A nearly full disk does not refuse it then.</summary>
     public bool Stores { get; set; }
 
-    /// <summary>The net growth of the store's memory. A value that may be on disk frees none when it goes.</summary>
+    /// <summary>The net growth of the records.</summary>
     public long Bytes { get; set; }
 
-    /// <summary>True if the write fills several entries. It must then fit below the memory limit as a whole.</summary>
-    public bool IsGroup { get; set; }
-
-    /// <summary>The share of the reserve above the memory limit that the write may use.</summary>
-    public ReserveShare Reserve { get; set; }
+    /// <summary>True if the write fills several entries. It must then fit below each limit as a whole.</summary>
+    public bool FillsEntries { get; set; }
 
     /// <summary>The net growth of the keys that an index takes; null if the write changes no such value.</summary>
     public long? IndexedBytes { get; set; }
 
-    /// <summary>The net growth of the listed keys, which are those of <c>--overflow</c>; null if the write changes none.</summary>
-    public long? ListedBytes { get; set; }
+    /// <summary>True if the write moves or claims items, and adds little beside that.</summary>
+    public bool IsMove { get; set; }
 
-    /// <summary>The part of <see cref="ListedBytes"/> in large values, which may leave memory.</summary>
-    public long OverflowBytes { get; set; }
+    /// <summary>True if the write removes an item, or if its connection's credit pays for it.</summary>
+    public bool IsPaid { get; set; }
 
-    /// <summary>True if a changed listed key expires.</summary>
-    public bool Expires { get; set; }
-
-    /// <summary>True if the listed keys have more items afterwards and a queue has got some of them, or if they have a new job.</summary>
+    /// <summary>True if a list, a sorted set or a stream gets more items.</summary>
     public bool LengthensQueue { get; set; }
 
-    /// <summary>True if the write removes something from listed keys, or if its credit, its key or its job shows a worker.</summary>
-    public bool IsOfWorker { get; set; }
+    /// <summary>True if the lists have more items on balance, or if the write only lengthens a stream.</summary>
+    public bool Enqueues { get; set; }
 
-    /// <summary>True if the allowance of its connection's credit covers the write.</summary>
-    public bool IsAllowed { get; set; }
+    /// <inheritdoc cref="WorkerCredit.HasPopped"/>
+    public bool HasPopped { get; set; }
 
-    /// <summary>True if the write moves or claims jobs.</summary>
-    public bool MovesJobs { get; set; }
+    /// <summary>The <see cref="WorkerCredit.OverdraftBytes"/> of its connection; null if it has none.</summary>
+    public int? OverdraftBytes { get; set; }
+
+    /// <summary>A group that the write grows, and that is big for the node's limit; null if there is none.</summary>
+    public KeyGroup? BigGroup { get; set; }
 
     /// <summary>The use of its application's quota; null if the write changes no key of an application that has one.</summary>
     public QuotaUse? Quota { get; set; }
-
-    /// <summary>The rank among the writes to listed keys.</summary>
-    public readonly WriteRank Rank =>
-        MovesJobs ? WriteRank.Move
-        : IsOfWorker ? WriteRank.Worker
-        : !LengthensQueue && ListedBytes <= LargeBytes ? ListedBytes > SmallBytes ? WriteRank.Other : WriteRank.Small
-        : IsAllowed ? WriteRank.Other
-        : !LengthensQueue && IsTemporary ? WriteRank.Result
-        : WriteRank.Producer;
-
-    /// <summary>The growth of the listed keys that meets the memory limit.</summary>
-    internal readonly long? ListedMemoryBytes => ListedBytes - Math.Min(0, OverflowBytes);
-
-    /// <summary>True if such writes could fill a disk. The memory limit stops all others early enough, or they expire.</summary>
-    internal readonly bool AddsJob =>
-        ListedBytes > 0 && (LengthensQueue || ListedBytes > LargeBytes || (OverflowBytes > 0 && !IsTemporary));
-
-    private readonly bool IsTemporary => Expires || Reserve != ReserveShare.None;
 }
 
-/// <summary>The share of a write in the quota of an application, in bytes.</summary>
+/// <summary>The share of a write in the quota of an application.</summary>
 /// <param name="Application">The application.</param>
-/// <param name="MaxBytes">Its quota.</param>
-/// <param name="GrowthBytes">The net growth of its keys by the write.</param>
-/// <param name="UsedBytes">The memory of its keys before the write.</param>
-public readonly record struct QuotaUse(int Application, long MaxBytes, long GrowthBytes, long UsedBytes);
-
-/// <summary>The probable sender of a write to listed keys. Lower ranks are refused first.</summary>
-public enum WriteRank
-{
-    /// <summary>It lengthens a long queue, or adds over 4 KiB.</summary>
-    Producer,
-
-    /// <summary>It adds over 4 KiB that expire or replace something, like the result of a job.</summary>
-    Result,
-
-    /// <summary>It adds up to 4 KiB, or uses the allowance of a credit.</summary>
-    Other,
-
-    /// <summary>It adds up to 256 bytes, like a lock.</summary>
-    Small,
-
-    /// <summary>See <see cref="WriteCost.IsOfWorker"/>.</summary>
-    Worker,
-
-    /// <summary>It moves or claims jobs. Only the node's own limits hold for it.</summary>
-    Move,
-}
-
-/// <summary>A share of the reserve above the memory limit. Its number is the share in percent.</summary>
-public enum ReserveShare
-{
-    /// <summary>For a write that only adds.</summary>
-    None = 0,
-
-    /// <summary>For a write that also removes something. A producer may do so, too, so the rest stays for workers.</summary>
-    Half = 50,
-
-    /// <summary>For a write that empties a queue, or sets an expiry.</summary>
-    Whole = 100,
-}
+/// <param name="Limit">Its quota, and the use before the write.</param>
+/// <param name="GrowthBytes">The net growth by the write, without the expiry that it sets on unchanged keys.</param>
+/// <param name="BigGroup">A group that the write grows, and that is big for the quota; null if there is none.</param>
+public readonly record struct QuotaUse(int Application, Limit Limit, long GrowthBytes, KeyGroup? BigGroup);

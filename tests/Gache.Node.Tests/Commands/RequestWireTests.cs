@@ -17,7 +17,7 @@ public sealed class RequestWireTests
 {
     private static readonly ShardResult[] Ends =
     [
-        Replied(5) with { HasChanged = true, CreditChange = -700 },
+        Replied(5) with { HasChanged = true, CreditChange = new(-700, 300, Pops: true) },
         ShardResult.Refused(new Refusal(RefusalCode.MemoryFull, "füll")),
         Replied(300) with { HasWatchedChanged = true },
         new(ShardResultKind.MustSplit),
@@ -57,13 +57,16 @@ public sealed class RequestWireTests
     [Fact]
     public void The_calls_of_a_connection_share_its_credit_at_the_leader_and_a_read_sends_none()
     {
-        (WorkerCredit worker, WorkerCredit producer) = (new(700, 9), new());
+        (WorkerCredit worker, WorkerCredit producer) = (new(client: 5) { TakenBytes = 700, OverdraftBytes = 9, HasPopped = true }, new(7));
         CommandCall[] calls = [CallWith(worker), CallWith(worker), CallWith(producer), CallWith(null)];
         var sent = new ForwardedCalls(calls, 0, null);
         WorkerCredit?[] read =
             [.. Read(RequestWire.Encode(sent with { SendsCredit = true }))!.Calls.Select(static call => call.Options.Credit)];
-        Assert.Equal([(700, 9), (700, 9), (0, -1), (null, null)], read.Select(static one => (one?.TakenBytes, one?.AllowanceBytes)));
+        Assert.Equal([(700, 0), (700, 0), (0, 0), (null, null)], read.Select(static one => (one?.TakenBytes, one?.Client)));
         Assert.Same(read[0], read[1]);
+
+        WorkerCredit named = Read(RequestWire.Encode(sent with { SendsCredit = true, SendsClient = true }))!.Calls[1].Options.Credit!;
+        Assert.Equal((5ul, 700, 9, true), (named.Client, named.TakenBytes, named.OverdraftBytes, named.HasPopped));
 
         var unmarked = new ForwardedCalls([.. calls.Select(static _ => CallWith(null))], 0, null);
         Assert.Equal(RequestWire.Encode(unmarked).ToArray(), RequestWire.Encode(sent).ToArray());

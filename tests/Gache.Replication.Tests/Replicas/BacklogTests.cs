@@ -6,34 +6,33 @@ using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
 
-/// <summary>The keys of <c>--overflow</c> leave memory and disk space to all others (P10).</summary>
+/// <summary>A big group of keys leaves memory and disk space to all others (P10).</summary>
 public sealed class BacklogTests
 {
     private const int LimitBytes = 3 << 20;
 
     [Fact]
-    public void Listed_keys_are_refused_at_85_percent_and_the_alarms_name_their_prefix()
+    public void The_group_that_fills_the_store_is_refused_and_the_alarms_name_it()
     {
-        using Room room = Start(voters: 2, "queue:"); // their log has no list, so no value leaves memory
-        Assert.Equal(Refusal.BacklogMemoryFull, Fill(room));
-        Assert.InRange(100 * room.Leader.Store.Bytes / LimitBytes, 84, 85);
-        for (int i = 0; i < 20; i++) room.Write($"session:{i}", 6_000);
+        using Room room = Start(voters: 2, "none");
+        Assert.Equal(RefusalCode.MemoryFull, Fill(room).Code);
+        for (int i = 0; i < 20; i++) room.Write($"session:{i}", 300);
 
         room.Tick(20);
-        Alarm memory = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.MemoryLow);
+        Alarm memory = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.MemoryFull);
         Assert.StartsWith("The largest key prefixes are queue: (about ", memory.KeyDetail, StringComparison.Ordinal);
-        Assert.True(room.Leader.Replica.Status.Has(AlarmCode.BacklogFull));
+        Alarm refused = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.BacklogFull);
+        Assert.Equal("The refused keys are queue: (string)", refused.KeyDetail);
+        Assert.DoesNotContain("queue:", memory.Text + refused.Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Without_the_option_a_queue_fills_the_memory_and_the_alarm_names_the_option()
+    public void An_application_with_few_keys_is_not_refused_for_its_neighbour()
     {
         using Room room = Start(voters: 1, "none");
         Assert.Equal(RefusalCode.MemoryFull, Fill(room).Code);
-        room.Tick(20);
-        Alarm memory = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.MemoryFull);
-        Assert.Contains("--overflow", memory.Text, StringComparison.Ordinal);
-        Assert.DoesNotContain("queue:", memory.Text, StringComparison.Ordinal);
+        byte[] key = Store.Databases.KeyOf(Store.Databases.Of(1, 0), "queue:1"u8.ToArray()).ToArray();
+        Assert.Null(room.Answered(room.Leader.Replica.WriteAsync(Command.EncodeSet(key, new byte[25])).AsTask()).Refusal);
     }
 
     [Fact]
@@ -50,7 +49,7 @@ public sealed class BacklogTests
         room.Tick(2_000);
         Alarm memory = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.MemoryLow);
         Assert.Contains("gache top --app", memory.Text, StringComparison.Ordinal);
-        Assert.Empty(memory.KeyDetail);
+        Assert.StartsWith("The largest key prefixes are cart: of ", memory.KeyDetail, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -66,27 +65,13 @@ public sealed class BacklogTests
     }
 
     [Fact]
-    public void A_write_at_the_memory_limit_of_the_backlog_gets_that_error_also_on_a_nearly_full_disk()
-    {
-        using Room room = Start(voters: 2, "queue:");
-        Assert.Equal(Refusal.BacklogMemoryFull, Fill(room));
-        room.Leader.FreeDiskBytes = static () => 600_000;
-        room.Tick(200);
-        Assert.True(room.Leader.Replica.Status.Has(AlarmCode.DiskFull));
-
-        byte[] job = Command.EncodeSet("queue:late"u8, new byte[6_000]);
-        Assert.Equal(Refusal.BacklogMemoryFull, room.Answered(room.Leader.Replica.WriteAsync(job).AsTask()).Refusal);
-    }
-
-    [Fact]
     public void A_full_store_takes_a_plain_write_that_does_not_grow_it()
     {
         using Room room = Start(voters: 1, "none");
-        room.Write("session", 100);
         Assert.Equal(RefusalCode.MemoryFull, Fill(room).Code);
-        room.Write("session", 100);
-        room.Write("session", 99);
-        byte[] larger = Command.EncodeSet("session"u8, new byte[100]);
+        room.Write("queue:0", 6_000);
+        room.Write("queue:0", 5_999);
+        byte[] larger = Command.EncodeSet("queue:0"u8, new byte[6_000]);
         Assert.Equal(RefusalCode.MemoryFull, room.Answered(room.Leader.Replica.WriteAsync(larger).AsTask()).Refusal?.Code);
     }
 

@@ -62,7 +62,7 @@ public sealed class LimitCauseTests
     [Fact]
     public void A_Redis_client_is_told_which_limit_below_maxmemory_it_has_reached()
     {
-        Assert.EndsWith("'maxmemory'. reworded", ErrorOf(Refusal.BacklogMemoryFull), StringComparison.Ordinal);
+        Assert.EndsWith("'maxmemory'. reworded", ErrorOf(Refusal.OfLimit(Store.Effects.CommandEnd.NoQuota)!), StringComparison.Ordinal);
         Assert.EndsWith("'maxmemory'. reworded", ErrorOf(Refusal.IndexesFull), StringComparison.Ordinal);
         Assert.EndsWith("'maxmemory'.", ErrorOf(new Refusal(RefusalCode.MemoryFull, "")), StringComparison.Ordinal);
 

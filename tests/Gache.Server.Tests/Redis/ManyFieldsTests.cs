@@ -27,7 +27,7 @@ public sealed class ManyFieldsTests
         await using PipedClient client = server.Connect(unread: 0);
         await client.SendAsync(hash);
         Assert.Equal("+OK", await client.ReadAsync());
-        node.Shard.WriteLimits = new(0, 0, false, null);
+        node.Shard.WriteLimits = new(new(Store.WriteLimits.LimitKind.Data, UsedBytes: 1_000, MaxBytes: 1_000, ReserveBytes: 0));
         TimeSpan before = TimeWithoutCollections();
         await client.SendAsync(many);
         Assert.Equal(expected, await client.ReadAsync());

@@ -2,7 +2,6 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Replication;
 using Gache.Server.Tests.Access;
-using Gache.Store.Eviction;
 using Gache.Store.WriteLimits;
 using Xunit;
 
@@ -21,7 +20,7 @@ public sealed class WorkerCreditTests
         using RespClient worker = await node.ConnectAsync();
         string job = new('j', 20_000);
         Assert.Equal(":1", await worker.AskAsync("RPUSH", "queue:mail", job));
-        node.First.WriteLimits = BatchLimits.None with { Backlog = new(CacheKeys.ParseOverflow("queue:", out _)!, 92 << 20, 100 << 20) };
+        node.First.WriteLimits = At(percent: 115);
         Assert.Equal($"\"{job}\"", await worker.AskAsync("RPOP", "queue:mail"));
 
         node.First.Refusal = new Refusal(RefusalCode.LeadershipLost, "another node leads");
@@ -43,7 +42,7 @@ public sealed class WorkerCreditTests
         using var proxy = new HttpClient(pool);
         string push = $"""["RPUSH","queue:mail","{new string('j', 20_000)}"]""";
         Assert.Contains("result", await PostAsync("producer", push), StringComparison.Ordinal);
-        node.Shard.WriteLimits = BatchLimits.None with { Backlog = new(CacheKeys.ParseOverflow("queue:", out _)!, 92 << 20, 100 << 20) };
+        node.Shard.WriteLimits = At(percent: 115);
         Assert.Contains("jjj", await PostAsync("worker", """["RPOP","queue:mail"]"""), StringComparison.Ordinal);
         Assert.Contains(answer, await PostAsync(pusher, push), StringComparison.Ordinal);
 
@@ -56,4 +55,21 @@ public sealed class WorkerCreditTests
             return await reply.Content.ReadAsStringAsync(ended);
         }
     }
+
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    public async Task A_client_that_has_blocked_on_a_list_may_enqueue_through_another_connection(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(way);
+        node.First.Status = node.First.Status with { FeatureLevel = Store.Commands.FeatureLevels.Latest };
+        using RespClient worker = await node.ConnectAsync(), child = await node.ConnectAsync();
+        node.First.WriteLimits = At(percent: 106);
+        Assert.StartsWith("-OOM", await child.AskAsync("RPUSH", "queue:mail", "job"), StringComparison.Ordinal);
+        await worker.AskLinesAsync(["MULTI", "BRPOP queue:mail 1", "EXEC"]);
+        Assert.Equal(":1", await child.AskAsync("RPUSH", "queue:mail", "job"));
+    }
+
+    /// <summary>This shard takes no sample, so each group counts as big.</summary>
+    private static BatchLimits At(int percent) => new(new(LimitKind.Data, percent << 20, 100 << 20, 25 << 20));
 }

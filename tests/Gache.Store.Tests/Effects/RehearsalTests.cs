@@ -130,7 +130,7 @@ public sealed class RehearsalTests : IDisposable
     public void Without_space_only_commands_that_make_the_state_smaller_pass()
     {
         Commit(1, Today, () => keys.Put(Key("a"), "four"u8, Expiry.Never));
-        keys.WriteLimits = new(WritableBytes: 0);
+        keys.WriteLimits = new(new(WriteLimits.LimitKind.Data, UsedBytes: 1_000, MaxBytes: 1_000, ReserveBytes: 0));
         keys.Begin(new Moment(2, Today));
         Assert.Equal(CommandEnd.NoSpace, Run(() => keys.Put(Key("a"), "five!"u8, Expiry.Never)));
         Assert.Equal(CommandEnd.Done, Run(() => keys.Put(Key("a"), "two"u8, Expiry.Never)));

@@ -51,10 +51,9 @@ public sealed class CollectionLimitsTests : IDisposable
     }
 
     [Theory]
-    [InlineData(0.4, CommandEnd.Done, CommandEnd.Done)]
-    [InlineData(0.6, CommandEnd.NoSpace, CommandEnd.Done)]
-    [InlineData(1, CommandEnd.NoSpace, CommandEnd.NoSpace)]
-    public void A_removal_opens_half_of_the_reserve_and_a_worker_may_use_all(double usedReserve, CommandEnd removing, CommandEnd working)
+    [InlineData(0.9, CommandEnd.Done, CommandEnd.Done)]
+    [InlineData(1, CommandEnd.NoSpace, CommandEnd.Done)]
+    public void A_removal_opens_the_reserve_and_a_move_always_passes(double usedReserve, CommandEnd removing, CommandEnd working)
     {
         Assert.Equal(removing, RunFull(usedReserve: usedReserve, command: keys =>
         {
@@ -63,7 +62,7 @@ public sealed class CollectionLimitsTests : IDisposable
         }));
         Assert.Equal(working, RunFull(usedReserve: usedReserve, command: keys =>
         {
-            keys.AllowReserve();
+            using MoveScope move = keys.BeginMove();
             Open(keys, Taken).Append(1);
         }));
     }

@@ -5,6 +5,7 @@ using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Slots;
 using Gache.Store.Time;
+using Gache.Store.WriteLimits;
 using Xunit;
 
 namespace Gache.Store.Tests.Items;
@@ -19,7 +20,8 @@ internal static class ItemDriver
         this KeyValueStore store, byte[] key, Action<Rehearsal> command, Moment now = default, bool hasSpace = true,
         double usedReserve = 1, bool isLong = true)
     {
-        var keys = new Rehearsal(store, MaxEntryBytes) { IsLong = isLong, WriteLimits = new(hasSpace ? long.MaxValue : 0, usedReserve) };
+        Limit limit = hasSpace ? Limit.None : new(LimitKind.Data, (100 + (long)(25 * usedReserve)) << 20, 100 << 20, 25 << 20);
+        var keys = new Rehearsal(store, MaxEntryBytes) { IsLong = isLong, WriteLimits = new(limit) };
         keys.Begin(now);
         keys.BeginCommand(Slot.Of(key), null);
         command(keys);

@@ -51,7 +51,6 @@ internal static class FieldExpiryCommands
         int first = nx || xx || gt || lt ? 6 : 5;
         if (!context.Passes(FieldArgs.CheckFields(args, first - 2, "ERR Parameter `numFields` should be greater than 0"))) return;
         context.Reply.Array(args.Count - first);
-        context.Stored.AllowReserve(takesJobs: false); // the expiry will free the memory
         ulong? wanted = expiry.RemainingAt(context.Keys.Date);
         bool hasChanged = false;
         for (int i = first; TryOpenFor(context, args, i, out Hash hash); i++)

@@ -1,6 +1,5 @@
 using Gache.Commands.Scratch;
 using Gache.Store;
-using Gache.Store.Backlogs;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.Lists.ListEnd;
@@ -81,7 +80,6 @@ internal static class ListCommands
         for (int i = 2; i < args.Count; i++)
             if (!context.Fits(args.Span(i).Length)) return;
 
-        if (end == Right && QueueLibraries.IsReturnedJob(args.Span(1), args.Span(2))) context.Stored.NoteReturnedJob();
         if (!list.TryPush(end, new Elements(args, 2))) return;
         context.Keys.Notify(KeyEvents.Lists, end == Left ? "lpush"u8 : "rpush"u8, args[1]);
         context.Reply.Number(count + args.Count - 2);
@@ -166,6 +164,7 @@ internal static class ListCommands
     {
         if (!TryReadDirected(context, args.Span(2), out long most) || !StoredList.TryOpen(context, args[1], out StoredList list)) return;
         long removed = list.RemoveEqual(args[3], most < 0 ? Right : Left, AllIfZero(Math.Abs(most)));
+        if (removed > 0) context.Stored.NotePop();
         if (removed > 0) context.Keys.Notify(KeyEvents.Lists, "lrem"u8, args[1]);
         context.Reply.Number(removed);
     }
@@ -174,6 +173,7 @@ internal static class ListCommands
     {
         if (!TryOpenRange(context, args, out StoredList list, out long first, out long count)) return;
         bool exists = list.Count > 0;
+        context.Stored.NoteTrim(list.Count - count);
         if (count == 0) context.Keys.Remove(args[1]); // this costs O(1)
         else if (count < list.Count) list.Trim(first, count);
         if (exists) context.Keys.Notify(KeyEvents.Lists, "ltrim"u8, args[1]);

@@ -1,4 +1,5 @@
 using Gache.Store;
+using Gache.Store.Effects;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.Lists.ListCommands;
@@ -71,6 +72,7 @@ internal static class PopCommands
         if (most is null) context.Reply.Bulk(list.At(end == Left ? 0 : list.Count - 1));
         else list.Reply(end, 0, count);
         if (count == 0) return;
+        context.Stored.NotePop();
         list.Remove(end, count);
         context.Keys.Notify(KeyEvents.Lists, end == Left ? "lpop"u8 : "rpop"u8, key);
     }
@@ -106,11 +108,13 @@ internal static class PopCommands
 
     private static void PopFirst(CommandContext context, in RespArgs args, ListEnd end)
     {
+        context.Stored.NotePop();
         if (HasTimeout(context, args.Span(args.Count - 1))) TakeFromFirst(context, args, new(1, args.Count - 1), end, most: null);
     }
 
     private static void PopMany(CommandContext context, in RespArgs args, int countAt)
     {
+        if (countAt > 1) context.Stored.NotePop(); // it blocks
         if (MultiPop.Read(context, args, countAt, "LEFT"u8, "RIGHT"u8) is { } pop)
             TakeFromFirst(context, args, pop.Keys, pop.IsFromLast ? Right : Left, pop.Most);
     }
@@ -121,6 +125,7 @@ internal static class PopCommands
         if (args.Count > 4 && !(TryReadEnd(context, args, 3, out from) && TryReadEnd(context, args, 4, out to))) return;
         if (MoveWaits(args.Count) && !HasTimeout(context, args.Span(args.Count - 1))) return;
         if (!StoredList.TryOpen(context, args[1], out StoredList source)) return;
+        if (source.Count > 0 || MoveWaits(args.Count)) context.Stored.NotePop();
         if (source.Count == 0)
         {
             context.Reply.Null();
@@ -128,7 +133,7 @@ internal static class PopCommands
         }
 
         byte[] element = source.At(from == Left ? 0 : source.Count - 1).ToArray();
-        context.Stored.AllowReserve();
+        using MoveScope move = context.Stored.BeginMove();
         bool isSame = args.Span(1).SequenceEqual(args.Span(2));
         if (isSame && from != to) source.Rotate(to, element);
         else if (!isSame && !TryTransfer(context, args, from, to, element)) return;

@@ -1,7 +1,8 @@
-using System.Runtime.InteropServices;
 using System.Collections;
+using System.Runtime.InteropServices;
 using Gache.Commands.Scratch;
 using Gache.Store;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
@@ -171,7 +172,7 @@ internal static class SetCommands
         context.Reply.Number(isMoved ? 1 : 0);
         if (!isMoved) return;
         long before = target.Count;
-        context.Stored.AllowReserve(); // the member may need more memory in the target's form
+        using MoveScope move = context.Stored.BeginMove(); // the member may need more memory in the target's form
         SetItems.Add(target, args.Span(3));
         context.Keys.Notify(KeyEvents.Sets, "srem"u8, args[1]);
         if (target.Count > before) context.Keys.Notify(KeyEvents.Sets, "sadd"u8, args[2]);

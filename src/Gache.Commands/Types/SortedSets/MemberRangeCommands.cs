@@ -44,6 +44,7 @@ internal static class MemberRangeCommands
     private static CommandFunction Removing(RangeKind kind) => (context, in args) =>
     {
         if (MemberRange.Find(context, args[1], kind, args.Span(2), args.Span(3)) is not { } range) return;
+        context.Stored.NoteTrim(range.Count);
         RangeRemoval.Remove(context, args[1], range);
         ReadOnlySpan<byte> name =
             kind == RangeKind.Ranks ? "zremrangebyrank"u8 : kind == RangeKind.Scores ? "zremrangebyscore"u8 : "zremrangebylex"u8;

@@ -1,4 +1,5 @@
 using Gache.Commands.Scratch;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.Types.Streams.StreamCommands;
@@ -32,7 +33,7 @@ internal static class ClaimCommands
         while (end < args.Count && StreamIds.TryParse(args.Span(end), out _)) end++;
         var claim = new Claim((long)context.Keys.Date);
         if (!context.Passes(ReadMinIdle(args, "XCLAIM", out long minIdle) ?? claim.ReadOptions(args, end))) return;
-        context.Stored.AllowReserve();
+        using MoveScope move = context.Stored.BeginMove();
         if (claim.LastId > group.LastId) group.MoveTo(claim.LastId, group.EntriesRead);
         Consumer consumer = group.Join(args.Span(3));
         var claimed = new List<UInt128>();
@@ -67,7 +68,7 @@ internal static class ClaimCommands
         }
 
         if (!context.Passes(error) || !PendingCommands.TryFindGroup(context, args, out ConsumerGroup? group)) return;
-        context.Stored.AllowReserve();
+        using MoveScope move = context.Stored.BeginMove();
         Consumer consumer = group.Join(args.Span(3));
         UInt128 next = Choose(group, start, most, minIdle, out ChunkedList<(PendingEntry Entry, bool Exists)> chosen);
         List<UInt128> claimed = [], deleted = [];

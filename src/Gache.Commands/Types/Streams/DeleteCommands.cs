@@ -26,13 +26,13 @@ internal static class DeleteCommands
         bool exists = acknowledges ? group is not null : stream.Exists;
         if (!context.Passes(!exists || StreamIds.AreAll(ids, 0) ? null : StreamIds.Invalid)) return;
 
-        context.Stored.AllowReserve(takesJobs: false);
         EntryReferences? references = mode is null or RemovalMode.KeepReferences ? null : new(stream);
         long length = stream.Length;
         context.Reply.Array(ids.Count);
         for (int i = 0; i < ids.Count && !context.Keys.IsRefused; i++)
             context.Reply.Number(exists && StreamIds.TryParse(ids.Span(i), out UInt128 id) ? DeleteOne(id) : Missing);
 
+        if (stream.Length < length) context.Stored.NoteRemoval();
         if (stream.Length < length) stream.Notify("xdel"u8);
 
         int DeleteOne(UInt128 id)

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Gache.Store.Effects;
 
 namespace Gache.Commands.Types.Streams;
 
@@ -61,7 +62,7 @@ internal static class GroupCommand
     private static void CreateConsumer(CommandContext context, in RespArgs args)
     {
         if (!TryFind(context, args, out ConsumerGroup? group)) return;
-        context.Stored.AllowReserve();
+        using MoveScope move = context.Stored.BeginMove();
         context.Reply.Number(group.FindConsumer(args.Span(4)) is null ? 1 : 0);
         group.Join(args.Span(4));
     }

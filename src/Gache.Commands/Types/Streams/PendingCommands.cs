@@ -37,7 +37,6 @@ internal static class PendingCommands
         if (!StoredStream.TryOpen(context, args[1], out StoredStream stream)) return;
         var group = ConsumerGroup.Find(stream, args.Span(2));
         if (!context.Passes(group is null || StreamIds.AreAll(args, 3) ? null : StreamIds.Invalid)) return;
-        context.Stored.AllowReserve();
         long removed = 0;
         for (int i = 3; i < args.Count && group is not null && !context.Keys.IsRefused; i++)
         {

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Gache.Primitives;
 using Gache.Store;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using static Gache.Commands.Types.Streams.StreamCommands;
 
@@ -198,7 +199,8 @@ internal static class ReadCommands
     private static Delivery Deliver(StoredStream stream, in RespArgs args, in ReadOptions options, int keyIndex, ref DeliveryBudget budget)
     {
         if (ConsumerGroup.Find(stream, args.Span(options.GroupAt)) is not { } group) return default;
-        stream.Keys.Stored.AllowReserve();
+        stream.Keys.Stored.NotePop();
+        using MoveScope move = stream.Keys.Stored.BeginMove();
         ReadOnlySpan<byte> name = args.Span(options.GroupAt + 1);
         Consumer consumer = group.Join(name);
         bool wantsNew = !StreamIds.TryParse(options.IdOf(args, keyIndex), out UInt128 after) || after == UInt128.MaxValue;

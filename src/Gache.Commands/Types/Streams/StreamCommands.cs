@@ -98,6 +98,7 @@ internal static class StreamCommands
         for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
             if (StreamIds.TryParse(args.Span(i), out UInt128 id) && stream.Remove(id)) removed++;
 
+        if (removed > 0) context.Stored.NoteRemoval();
         if (removed > 0) stream.Notify("xdel"u8);
         context.Reply.Number(removed);
     }
