@@ -6,6 +6,7 @@ using Gache.Log.Files;
 using Gache.Log.Past;
 using Gache.Primitives;
 using Gache.Replication.Node.Founding;
+using Gache.Replication.Paging;
 
 namespace Gache.Lifecycle;
 
@@ -84,6 +85,10 @@ public sealed class DataFolder
     /// <summary>Creates a file for the unsent part of a backup. It has no name, so it goes with the process.</summary>
     /// <exception cref="FileFailedException">The disk failed, or another such file is being created at this moment.</exception>
     public IFile CreateBackupSpool(NodeId node) => CreateUnnamed(node, "backup-spool");
+
+    /// <summary>Returns the place for the data that a node's store does not hold in memory.</summary>
+    public ScratchSpace ScratchOf(NodeId node, TimeProvider? time = null) =>
+        new(files, Path.Combine(folder, node.ToString())) { Name = "scratch", Time = time ?? TimeProvider.System };
 
     private IFile CreateUnnamed(NodeId node, string name)
     {

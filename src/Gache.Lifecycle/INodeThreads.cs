@@ -16,6 +16,9 @@ internal interface INodeThreads
     /// <summary>Runs an action that may compute for seconds. It must not take a thread from the actions of <see cref="Run"/>.</summary>
     void RunLong(Action work);
 
+    /// <summary>Runs a read or a write that blocks. Many may run at once.</summary>
+    void RunDiskWork(Action work) => Run(work);
+
     /// <summary>Starts a thread that counts <see cref="Cluster.ClusterTimes.Tick"/> until it is disposed.</summary>
     /// <param name="name">The thread's name.</param>
     /// <param name="tick">Gets the number of ticks that have passed.</param>

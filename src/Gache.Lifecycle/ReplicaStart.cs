@@ -8,7 +8,7 @@ using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
 using Gache.Replication;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Replication.Snapshots;
 using Gache.Store;
 using Gache.Store.Commands;
@@ -36,7 +36,7 @@ public sealed record ReplicaStart(
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public static ReplicaStart Open(
         IFileSystem files, DataFolder folder, FolderIdentity identity, LogOptions logOptions, RaftOptions raftOptions, Random random,
-        ReplicaOptions? replica = null)
+        ReplicaOptions? replica = null, TimeProvider? time = null)
     {
         folder.CreateNodeFolders(identity.Node);
         var snapshots = new SnapshotFolder(files, folder.SnapshotsOf(identity.Node), identity.Shard);
@@ -51,7 +51,7 @@ public sealed record ReplicaStart(
 
             // Without its last vote, it could vote twice in one term.
             if (recovered.MayLackHardState && !IsAlone(core)) throw recovered.Passed!;
-            if (replica is not null) ColdWatch.Follow(store, replica.MaxStoreBytes, replica.Settings, core);
+            if (replica is not null) PagerWatch.Prepare(store, folder.ScratchOf(identity.Node, time), replica);
             long snapshotBytes = LoadSnapshot(store, snapshots, recovered, folder.SnapshotsOf(identity.Node), damages);
             snapshots.DeleteLater(recovered.Snapshot?.Index ?? 0);
             return new ReplicaStart(core, log, store, snapshots, snapshotBytes, recovered) { Damages = damages };
@@ -74,7 +74,7 @@ public sealed record ReplicaStart(
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public static ReplicaStart OpenOrStaySilent(
         IFileSystem files, DataFolder folder, FolderIdentity identity, LogOptions logOptions, RaftOptions raftOptions, Random random,
-        ReplicaOptions? replica = null)
+        ReplicaOptions? replica = null, TimeProvider? time = null)
     {
         try
         {
@@ -82,7 +82,7 @@ public sealed record ReplicaStart(
                 throw new LogDamagedException(
                     folder.LogOf(identity.Node), 0,
                     $"{folder.Location} says that this is node {identity.Node} of shard {identity.Shard}, but its log is missing");
-            return Open(files, folder, identity, logOptions, raftOptions, random, replica);
+            return Open(files, folder, identity, logOptions, raftOptions, random, replica, time);
         }
         catch (LogDamagedException damage) when (MembersFile.Read(folder, identity.Node) is { } known
             && known.HasOtherVoters(identity.Node))

@@ -29,7 +29,8 @@ internal sealed class RunningMember : IDisposable
         freeDiskBytes = options.Files.FreeBytes(options.Folder); // a folder that is deleted soon must not look like a full disk
         if (options.Replica.Past is not null) folder.DeleteFormerPasts(node);
         Past = new PastWatch(PastWatch.ReadJoin(folder, Who.Shard), options.Replica.Past?.KeepFor ?? TimeSpan.Zero, options.Time);
-        start = ReplicaStart.OpenOrStaySilent(options.Files, folder, Who, options.Log, options.Raft, options.Random, options.Replica);
+        start = ReplicaStart.OpenOrStaySilent(
+            options.Files, folder, Who, options.Log, options.Raft, options.Random, options.Replica, options.Time);
         RefuseUnreachable();
         (ulong committed, ulong committedTerm) = recoveries.ReadCommitted(node);
         start.Core.RememberCommitted(committed, committedTerm);
@@ -52,6 +53,7 @@ internal sealed class RunningMember : IDisposable
             Background = Threads.Background,
             HandOver = options.Threads.Run,
             RunLong = options.Threads.RunLong,
+            RunDiskWork = options.Threads.RunDiskWork,
             Transport = transport,
             Time = options.Time,
             Logger = logger,

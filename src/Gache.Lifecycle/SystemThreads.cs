@@ -9,6 +9,8 @@ namespace Gache.Lifecycle;
 /// <summary>The threads of a real process: the thread pool, and three threads for each member.</summary>
 internal sealed class SystemThreads : INodeThreads
 {
+    private readonly DiskThreads disk = new();
+
     /// <summary>The only instance.</summary>
     public static SystemThreads Instance { get; } = new();
 
@@ -17,6 +19,9 @@ internal sealed class SystemThreads : INodeThreads
 
     /// <inheritdoc/>
     public void Run(Action work) => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
+
+    /// <inheritdoc/>
+    public void RunDiskWork(Action work) => disk.Run(work);
 
     /// <inheritdoc/>
     public void RunLong(Action work) =>

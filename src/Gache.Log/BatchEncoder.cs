@@ -81,7 +81,7 @@ internal sealed class BatchEncoder(LogTail tail, EntryIndex index, LogOptions op
         foreach (ref readonly Entry entry in entries)
         {
             Invariant.Holds(entry.Payload.Length <= options.MaxEntryBytes, $"an entry of {entry.Payload.Length} bytes");
-            index.StageEntry(entry.Index, End, segment.BytesBefore + writer.Offset, entry.Payload.Length);
+            index.StageEntry(entry.Index, End, segment.BytesBefore + writer.Offset);
             tail.Append(entry.Index, entry.Term);
             writer.WriteEntry(entry);
         }

@@ -178,13 +178,6 @@ public sealed class WriteAheadLog : IDisposable
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public bool TryRead(ulong first, ulong last, int maxBytes, List<Entry> into) => reader.TryRead(first, last, maxBytes, into);
 
-    /// <summary>Returns where the payload of a durable entry is; null for one of at most 2 KiB. Ask in the order of the log.</summary>
-    public PayloadPlace? TakePlace(in Entry entry) =>
-        entry.Payload.Length > EntryPlaces.LeastPayloadBytes ? index.Places.Take(entry.Index) : null;
-
-    /// <summary>Keeps a segment open for reading. Returns null if the log has released it.</summary>
-    public BorrowedSegment? Borrow(ulong segment) => chain.BeginReading(segment) is { } open ? new BorrowedSegment(open) : null;
-
     /// <summary>Lists the segments, with those of the past. It may wait for the disk.</summary>
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public KeptLog ListKept() => chain.List();

@@ -295,11 +295,8 @@ public enum PlantedFault
     /// <summary>A follower runs a long read before it has applied the read's index (breaks P6).</summary>
     LongReadIgnoresIndex,
 
-    /// <summary>After a snapshot, a cold value is read from the new file at its offset in the old one.</summary>
-    StalePlaceAfterSnapshot,
-
-    /// <summary>The file of a snapshot is closed when the next snapshot begins, although cold values are still in it.</summary>
-    ValueFileClosedEarly,
+    /// <summary>A record that was changed in a partial leaf gets its old value back when the leaf is read from disk (breaks P5).</summary>
+    PartialLeafChangeLost,
 
     /// <summary>Clients get their turns in the order of their arrival, however little they ask (breaks P19).</summary>
     TurnsInOrderOfArrival,

@@ -212,9 +212,6 @@ public enum AlarmCode
     /// <summary>The search indexes have reached their limit, so writes that grow their keys are refused.</summary>
     IndexFull,
 
-    /// <summary>The only voter cannot read a value that has left memory.</summary>
-    ValueUnreadable,
-
     /// <summary>An application uses over 90 % of its memory quota.</summary>
     QuotaLow,
 

@@ -64,4 +64,7 @@ public sealed class ReplicaCounters
 
     /// <summary>Batches handed to the log.</summary>
     public long LogWrites { get; internal set; }
+
+    /// <summary>The reads and commands that have waited for data on disk.</summary>
+    public long DiskWaits { get; internal set; }
 }

@@ -45,6 +45,9 @@ public sealed record ReplicaParts
     /// <summary>Runs work that waits for the disk.</summary>
     public required IBackground Background { get; init; }
 
+    /// <summary>Runs the reads and writes of scratch files, many at once. Null lets <see cref="Background"/> do that.</summary>
+    public Action<Action>? RunDiskWork { get; init; }
+
     /// <summary>Monotonic time, for the store's clock and for measurements.</summary>
     public required TimeProvider Time { get; init; }
 

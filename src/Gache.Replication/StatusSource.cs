@@ -5,7 +5,6 @@ using Gache.Replication.Apply;
 using Gache.Replication.Checksums;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
-using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -25,7 +24,7 @@ namespace Gache.Replication;
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
     StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
-    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes, ColdWatch cold, WriteQueue writes, LongReads longReads)
+    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes, WriteQueue writes, LongReads longReads)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
     private const int LeaderlessTicks = 100; // a second
@@ -91,7 +90,7 @@ internal sealed class StatusSource(
             (string prefixes, string largest) = space.Backlog.Look(isLow: IsMemoryLow(store.Bytes, SpaceOfShard));
             backlog = (space.Backlog.DescribeAlarms(), space.Backlog.IsAtLimit, prefixes, largest);
             indexSpace = (space.Indexes.Alarm, Math.Min(space.Indexes.LimitBytes, space.MemoryBoundBytes));
-            overflow = (store.Cold.ListedBytes, store.Cold.Bytes, store.Cold.BlockingReads);
+            overflow = (0, store.ColdBytes, store.Pager.BlockingReads);
             (databases, applications) = (store.DatabaseSizes(), store.ApplicationSizes());
             quotaAlarm = QuotaAlarm.Of(state, applications);
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
@@ -290,7 +289,6 @@ internal sealed class StatusSource(
         }
 
         foreach (Alarm damage in files.Alarms) yield return damage;
-        if (cold.Alarm is { } unreadable) yield return unreadable;
         ShardSpace shard = SpaceOfShard;
         if (shard.IsDiskLow || space.IsLow) yield return DiskFull;
         if (comparison.IsUndecided) yield return ChecksumsDiffer;

@@ -135,6 +135,9 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
     /// <summary>Runs an action in the step. Any thread may call this.</summary>
     public void Post(Action action) => post(action);
 
+    /// <summary>Starts a step. Any thread may call it.</summary>
+    public Action Wake { get; } = () => post(static () => { });
+
     /// <summary>Ends the node because of a fault.</summary>
     public void Fail(Exception failure) => fail(failure);
 

@@ -19,9 +19,11 @@ public static class KeyMemory
         bool isLarge = keyBytes + valueBytes > BlockRecord.InlineBytesMax;
         return RecordBytes + BlockRecord.BytesOf(keyBytes, isLarge) + valueBytes
             + (isLarge ? sizeof(ulong) + LargeBytes.SizeOf(keyBytes) : 0)
-            + (expires ? sizeof(ulong) : 0)
-            + (expires && keyBytes <= FirstDues.MaxCopiedKeyBytes ? OfDueKey(keyBytes) : 0);
+            + (expires ? sizeof(ulong) + OfOrder(keyBytes) : 0);
     }
+
+    /// <summary>Returns the memory that a node below feature level 11 may need to keep a key in the order of expiry.</summary>
+    public static long OfOrder(int keyBytes) => keyBytes <= 64 ? OfDueKey(keyBytes) : 0;
 
     /// <summary>Returns the memory of a key's place in the order of expiry. A hash has one more if a field expires.</summary>
     public static long OfDueKey(int keyBytes) => RecordBytes + sizeof(ulong) + keyBytes;
@@ -31,14 +33,14 @@ public static class KeyMemory
 
     /// <summary>Returns the memory of a stored key with its items, as its record alone tells it. That leaves the expiry of fields out.</summary>
     internal static long OfRecord(BlockRecord record) =>
-        OfKey(record.Key.Length, record.ValueLength, record.Expires) + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
+        OfKey(record.Key.Length, record.ValueLength, record.Expires) + (record.IsHead ? record.Head.ItemBytes : 0);
 
     /// <summary>Returns the memory of a stored key with its items.</summary>
     internal static long Of(SlotTable table, int slot, BlockRecord record)
     {
         long bytes = OfKey(record.Key.Length, record.ValueLength, record.Expires);
         if (!record.IsHead) return bytes;
-        var head = CollectionHead.Parse(record.Value);
+        var head = record.Head;
         if (head.HasExpiringFields) bytes += OfDueKey(record.Key.Length) + table.DueFields.EstimateBytes(Trees.ItemsOf(slot), head.Id);
         return bytes + head.ItemBytes;
     }

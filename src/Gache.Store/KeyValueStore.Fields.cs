@@ -73,7 +73,7 @@ public sealed partial class KeyValueStore
     private int ExpireFields(int slot, ReadOnlySpan<byte> key, PassedTime now, int most)
     {
         table.Blocks.TryFind(slot, key, out BlockRecord record);
-        var head = CollectionHead.Parse(record.Value);
+        var head = record.Head;
         if (IsOver(slot, record))
         {
             Expire(slot, key, isByFields: !IsOver(slot, record.Due));

@@ -1,6 +1,7 @@
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Items;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 
@@ -38,43 +39,29 @@ public sealed partial class KeyValueStore
 
     /// <summary>Returns the type of a key's value.</summary>
     internal static ValueKind KindOf(BlockRecord record) =>
-        record.IsHead ? CollectionHead.KindOf(record.Value) : new StoredBytes(record).Size(out _).Kind;
+        record.IsHead ? record.Head.Kind : new StoredBytes(record).Size(out _).Kind;
 
     /// <summary>Visits the keys that are due. A leader deletes them every 50 ms, so they are few. If they are many, it says true.</summary>
     private bool MayBeDue(Moment now, IReadOnlyList<byte[]> prefixes, ValueKind kind)
     {
         (ulong at, ulong date) = (Math.Max(now.StoreTime, time.Applied), Math.Max(now.Date, clocks.PassedDate));
-        int left = MaxCheckedForExpiry;
+        (int left, var loads) = (MaxCheckedForExpiry, new Loads(isGuess: true));
         foreach (int slot in due.SlotsUntil(at).Concat(dueFields.SlotsUntil(at)).Concat(dates.SlotsUntil(date)))
         {
             var passed = PassedIn(slot, now with { Date = date });
-            if (--left < 0 || HasDueIn(slot, slot, passed) || HasDueIn(DueKeys.HashesOf(slot), slot, passed)) return true;
-
-            // The order of expiry has no long keys. If one of them is due, the keys with the prefixes must be read.
-            if (table.Blocks.FirstDuesOf(slot).IsAnyOver(passed) && HasDueRecord(slot, passed)) return true;
+            bool isOfHash = table.Dues.IsAnyDue(
+                DueKeys.HashesOf(slot), passed, key => --left < 0 || (kind == ValueKind.Hash && HasPrefix(key)));
+            if (--left < 0 || isOfHash || !table.Blocks.VisitDue(slot, passed, ref left, IsOther, ref loads)) return true;
         }
 
-        return false;
+        return left <= 0 || loads.HasMetCold;
 
-        bool HasDueIn(int tree, int slot, PassedTime passed) => table.Dues.IsAnyDue(tree, passed, key =>
-            --left < 0 || (HasPrefix(key) && table.Blocks.TryFind(slot, key, out BlockRecord record) && KindOf(record) == kind));
+        bool IsOther(int slot, BlockRecord record, ref Loads _) => !HasPrefix(record.Key) || KindOf(record) != kind;
 
         bool HasPrefix(ReadOnlySpan<byte> key)
         {
             for (int i = 0; i < prefixes.Count; i++)
                 if (key.StartsWith(prefixes[i])) return true;
-            return false;
-        }
-
-        bool HasDueRecord(int slot, PassedTime passed)
-        {
-            var cursor = default(BlockCursor);
-            foreach (byte[] prefix in prefixes)
-            {
-                for (SeekNext(ref cursor, slot, prefix, after: default); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
-                    if (--left < 0 || (passed.Ends(cursor.Record.Due) && KindOf(cursor.Record) == kind)) return true;
-            }
-
             return false;
         }
     }

@@ -69,7 +69,7 @@ public sealed partial class KeyValueStore
     {
         if (table.Blocks.IsEmpty(Trees.ItemsOf(slot)) || !table.Blocks.TryFind(slot, key, out BlockRecord record) || !record.IsHead) return;
         KeyChanging?.Invoke(key);
-        if (CollectionHead.Parse(record.Value) is { IsCompact: false } head)
+        if (record.Head is { IsCompact: false } head)
             Drop(slot, ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
     }
 
@@ -89,7 +89,8 @@ public sealed partial class KeyValueStore
         while (most > 0 && sweeping.Count > 0)
         {
             int slot = sweeping.Min;
-            Invariant.Holds(TryFindDropped(slot, out BlockRecord found), $"slot {slot} is swept, but has no tombstone");
+            table.Blocks.TryFirst(Trees.ItemsOf(slot), out BlockRecord found);
+            Invariant.Holds(table.HasDroppedItems(slot) && ItemKeys.IsTombstone(found.Key), $"slot {slot} is swept, but has no tombstone");
             int length = found.Key.Length;
             found.Key.CopyTo(tombstone);
             most -= 1 + RemoveItems(slot, tombstone[1..length], most);
@@ -108,9 +109,6 @@ public sealed partial class KeyValueStore
         long end = sweptItemBytes + MaxFurtherBytes;
         for (int slice = 0; slice < FurtherSlices && sweptItemBytes < end; slice++) Sweep(ItemsOfFurtherSlice);
     }
-
-    private bool TryFindDropped(int slot, out BlockRecord tombstone) =>
-        table.Blocks.TryFirst(Trees.ItemsOf(slot), out tombstone) && ItemKeys.IsTombstone(tombstone.Key);
 
     private void PutItem(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

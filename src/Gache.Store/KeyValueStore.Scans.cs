@@ -108,7 +108,7 @@ public sealed partial class KeyValueStore
             for (SeekNext(ref cursor, slot, [], after.Span); !cursor.IsAtEnd; cursor.MoveNext())
             {
                 BlockRecord record = cursor.Record;
-                CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
+                CollectionHead? head = record.IsHead ? record.Head : null;
                 int checkedItems = 0;
                 if (table.Flushed.Contains(slot, record)) checkedItems = CountedItemsOfWork; // passing it takes time, too
                 else slice.Add(record.Key, KeyMemory.Of(table, slot, record), head?.Size ?? new StoredBytes(record).Size(out checkedItems));
@@ -189,7 +189,7 @@ public sealed partial class KeyValueStore
         CollectionSize? size;
         if (record.IsHead)
         {
-            var head = CollectionHead.Parse(record.Value);
+            var head = record.Head;
             value = details.WithValues ? Pack(slot, new ValueRef(record, ledger), details.MaxPackedBytes) : null;
             size = SizeOf(slot, head);
             if (head.Size.IsString && (value is not null || !details.WithValues)) size = null;

@@ -40,6 +40,5 @@ public sealed partial class KeyValueStore
         (Settings, encodedSettings) = (next, ShardSettings.None.Includes(next) ? default : next.Encode());
         (Applications, ordinaryEvents) = (Applications.After(next.Cluster), next.Events);
         Events = ordinaryEvents | Applications.AllEvents;
-        FollowOverflow(FeatureLevel, next.Cluster);
     }
 }

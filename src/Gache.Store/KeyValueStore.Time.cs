@@ -153,7 +153,7 @@ public sealed partial class KeyValueStore
         while (most > 0 && due.NextAt <= time.Applied)
         {
             int slot = due.NextSlot;
-            table.ReadRootsAhead([slot]); // nobody has used it lately, and the waits for its three trees overlap
+            table.ReadRootsAhead([slot]); // nobody has used it lately, and the waits for its trees overlap
             most -= ExpireKeys(slot, most);
             if (most > 0) most -= ForgetAnswers(slot, most);
             Schedule(slot);
@@ -167,7 +167,7 @@ public sealed partial class KeyValueStore
     {
         ulong? next = null, date = null;
         bool mayDelete = ownership.IsServed(slot) && !clocks.StandsStill(slot);
-        if (mayDelete && TryFindDropped(slot, out _)) sweeping.Add(slot);
+        if (mayDelete && table.HasDroppedItems(slot)) sweeping.Add(slot);
         else if (sweeping.Count > 0) sweeping.Remove(slot);
         if (mayDelete)
         {

@@ -13,7 +13,7 @@ public sealed partial class KeyValueStore
     private void RemoveTornCollections(int slot)
     {
         int tree = Trees.ItemsOf(slot);
-        while (TryFindDropped(slot, out BlockRecord tombstone)) table.Remove(tree, tombstone.Key.ToArray()); // its items may be missing
+        while (table.HasDroppedItems(slot) && table.Blocks.TryFirst(Trees.ItemsOf(slot), out BlockRecord tombstone)) table.Remove(tree, tombstone.Key.ToArray()); // its items may be missing
 
         Dictionary<ulong, (long Items, long Bytes, long Values)> unclaimed = [];
         var cursor = default(BlockCursor);
@@ -29,7 +29,7 @@ public sealed partial class KeyValueStore
         for (cursor.SeekBehind(table.Blocks, slot, default); !cursor.IsAtEnd; cursor.MoveNext())
         {
             if (!cursor.Record.IsHead || CollectionHead.IsCompactIn(cursor.Record.Value)) continue;
-            var head = CollectionHead.Parse(cursor.Record.Value);
+            var head = cursor.Record.Head;
             bool hasItsDues = table.DueFields.DuesOf(tree, head) == FieldDues.Of(cursor.Record);
             if (hasItsDues && unclaimed.GetValueOrDefault(head.Id) == (head.Items, head.Bytes, head.Values)) unclaimed.Remove(head.Id);
             else torn.Add(cursor.Record.Key.ToArray());

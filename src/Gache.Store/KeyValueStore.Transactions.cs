@@ -148,7 +148,7 @@ public sealed partial class KeyValueStore
         {
             if (!TryFind(txn, branch[i], out BlockRecord present)) return 0;
             if (!present.IsHead) return present.ValueLength;
-            var head = CollectionHead.Parse(present.Value);
+            var head = present.Head;
             if (!head.Size.HasPackedForm) return CollectionSize.Bytes;
             byte[]? bytes = (packed ??= new byte[branch.Length][])[i] = Pack(branch[i].Slot, new ValueRef(present, ledger), (int)free);
             if (bytes is null) return TxnCommand.MaxAnswerBytes; // the answer is too large then
@@ -183,7 +183,7 @@ public sealed partial class KeyValueStore
         bool exists = table.Blocks.TryFind(slot, key, out BlockRecord present);
         if (one.Kind == TxnOperationKind.Get && exists && present.IsHead)
         {
-            var head = CollectionHead.Parse(present.Value);
+            var head = present.Head;
             ReadOnlySpan<byte> value = packed ?? StringRecord.BytesOf(present.Value); // an earlier operation may have set that string
             if (!head.Size.IsString || NeedsStringRecord(value))
             {

@@ -27,8 +27,10 @@ public readonly ref struct StoredBytes
     public bool IsCold => stub.Address != 0 && stub.IsCold;
 
     /// <summary>The bytes. This may wait for the disk.</summary>
-    /// <exception cref="Overflow.ColdValueException">The value is on disk, and cannot be read.</exception>
     public ReadOnlySpan<byte> Span => stub.Address == 0 ? bytes : stub.Bytes;
+
+    /// <summary>The content of bytes that are a head. It needs no read from disk.</summary>
+    internal CollectionHead Head => stub.Address == 0 ? CollectionHead.Parse(bytes) : stub.Head;
 
     /// <summary>The first four bytes of an item that <see cref="IsCold"/>, little-endian.</summary>
     internal unsafe int ColdStart => stub.Stub->Start;

@@ -47,7 +47,7 @@ public readonly ref struct ValueRef
     public bool IsHead { get; }
 
     /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
-    public CollectionHead? Head => IsHead ? CollectionHead.Parse(Stored) : null;
+    public CollectionHead? Head => IsHead ? stored.Head : null;
 
     /// <summary>The canonical text of a JSON document; empty if the key holds none.</summary>
     public ReadOnlySpan<byte> Document => IsHead ? DocumentRecord.TextOf(Stored) : default;
@@ -61,8 +61,8 @@ public readonly ref struct ValueRef
     /// <summary>True if key and value together are longer than 2 KiB. The value then has memory of its own and can be pinned instead of copied.</summary>
     public bool IsLarge => large != 0;
 
-    /// <summary>True if the value may leave memory, and so does not count against the store's limit.</summary>
-    public bool MayLeaveMemory => IsLarge && new LargeBytes(large).CountedLength < stored.Length;
+    /// <summary>True if the value has been on disk. While it is pinned, it may take memory that other keys need.</summary>
+    public bool MayLeaveMemory => IsLarge && new LargeBytes(large).IsStub;
 
     /// <summary>Pins a large value, so that it can be sent while the store changes.</summary>
     /// <returns>The pinned value. The caller must release it once, on any thread.</returns>

@@ -1,7 +1,7 @@
 using System.Text;
 using Gache.Archive.Replays;
 using Gache.Primitives;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Replication.Past;
 using Gache.Store;
 using Gache.Store.Backups;
@@ -33,7 +33,7 @@ public sealed class LargeReplayTests
         using (var source = new PastReplay(Shards.Source, Scratch, handed))
         {
             for (int number = 0; number < Jobs; number++) Apply(source, Command.EncodeSet(KeyOf(number), JobOf(number)));
-            Assert.InRange(source.Store.Cold.Bytes, (Jobs * JobBytes) - Scratch.MemoryBytes, long.MaxValue);
+            Assert.InRange(source.Store.ColdBytes, (Jobs * JobBytes) - Scratch.MemoryBytes, long.MaxValue);
             if (isHanded)
             {
                 Apply(source, new SlotsCommand(CommandKind.Leave, Shards.Target, false, SlotSet.Of(QueueSlot, QueueSlot)).Encode());

@@ -173,7 +173,7 @@ public sealed class CompactFormTests : IDisposable
         latest.Ask($"SADD k {Many("{0}", 300)}");
         string[] popped = [.. ((string[])["1", "20", "200", "79"]).SelectMany(count => latest.Ask($"SPOP k {count}").Split(' ')[1..])];
         Assert.Equal(Many("{0}", 300).Split(' ').Order(), popped.Order());
-        Assert.Equal(0, latest.Store.ContentBytes);
+        Assert.Equal(0, latest.Store.DataBytes);
     }
 
     [Theory]
@@ -273,7 +273,7 @@ public sealed class CompactFormTests : IDisposable
     public void Entries_of_a_stream_share_their_fields_and_have_short_ids()
     {
         for (int i = 0; i < 1_000; i++) latest.Ask($"XADD k * temperature {i:000} humidity {i:000} station {i:000}");
-        Assert.InRange(latest.Store.ContentBytes, 12_000, 33_000);
+        Assert.InRange(latest.Store.DataBytes, 12_000, 33_000);
     }
 
     private static string Many(string format, int count) =>

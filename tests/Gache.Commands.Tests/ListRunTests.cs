@@ -62,7 +62,7 @@ public sealed class ListRunTests : IDisposable
         {
             using TestKeys upgraded = new(), fresh = new();
             foreach (string[] line in OldData.Load(upgraded, "lists")) fresh.Ask(line);
-            Assert.InRange(fresh.Store.ContentBytes, 1, upgraded.Store.ContentBytes - 1);
+            Assert.InRange(fresh.Store.DataBytes, 1, upgraded.Store.DataBytes - 1);
             for (int step = 0; step < 100; step++)
             {
                 RespArgs[] call = ChooseCall(random, seed, padding: "");

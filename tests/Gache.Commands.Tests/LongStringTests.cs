@@ -34,7 +34,7 @@ public sealed class LongStringTests : IDisposable
     public void The_longest_string_of_Redis_costs_what_it_holds(string story)
     {
         keys.Play($"SETBIT k 4294967295 1 => :0 | {story}");
-        Assert.InRange(keys.Store.ContentBytes, 1, 2_000);
+        Assert.InRange(keys.Store.DataBytes, 1, 2_000);
     }
 
     [Fact]

@@ -2,7 +2,7 @@ using System.Text;
 using Gache.Lifecycle.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
@@ -98,9 +98,8 @@ public sealed class SlotSettlementTests
     [Fact]
     public void A_slot_that_had_come_back_is_served_without_a_copy_of_its_values()
     {
-        using var values = new ScratchFile(ScratchSpace.Temporary);
         using KeyValueStore store = StoreWith(SlotPhase.Leaving);
-        store.Cold.SpillTo(values, memoryBytes: 0);
+        (ScratchSpace.Temporary with { MemoryBytes = 0 }).Attach(store);
         Apply(store, Command.EncodeSet("{key}2"u8, new byte[20_000]));
         Apply(store, new SlotCommand(CommandKind.Hand, KeySlot, 1, Other));
         UInt128 checksum = store.SlotChecksum(KeySlot);

@@ -3,12 +3,15 @@ using Gache.Replication.Past;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Redis;
 using Gache.Simulation.Workload;
+using Gache.Store.Paging;
 
 namespace Gache.Simulation;
 
 /// <summary>Makes worlds of any features. Most faults of a tested product lie where two features meet.</summary>
 public static class MixedWorld
 {
+    private static readonly PagerSizes SmallPager = new() { ReadBytes = 128 << 10, WriteBytes = 16 << 10, LeastFileBytes = 256 << 10 };
+
     private const Features Layouts = Features.Shards | Features.PlannedShards | Features.Growth;
 
     /// <summary>Their keys would fill the small memory of a cache.</summary>
@@ -48,7 +51,7 @@ public static class MixedWorld
         if (features.HasFlag(Features.DefaultTimes)) replica = replica with { CheckFilesEvery = defaults.CheckFilesEvery };
         else if (hasDeaths) replica = replica with { ReplaceAfter = TimeSpan.FromSeconds(3) };
         if (features.HasFlag(Features.DefaultTimes)) replica = replica with { ReadRoundSpacing = defaults.ReadRoundSpacing };
-        if (features.HasFlag(Features.ColdValues)) replica = replica with { MaxCachedValueBytes = 64 << 10 };
+        if (features.HasFlag(Features.ColdValues)) replica = replica with { MaxResidentBytes = 256 << 10, PagerSizes = SmallPager };
         if (features.HasFlag(Features.Past))
             replica = replica with { Past = new PastRetention(TimeSpan.FromSeconds(30), 512 << 10), KeptSampleEvery = 16 };
 

@@ -3,7 +3,7 @@ using Gache.Archive.Objects;
 using Gache.Archive.Replays;
 using Gache.Primitives;
 using Gache.Replication.Archives;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Replication.Past;
 
 namespace Gache.Archive.Reading;

@@ -1,8 +1,8 @@
 using Gache.Primitives;
+using Gache.Replication.Paging;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Moves;
-using Gache.Store.Overflow;
 using Gache.Store.Slots;
 
 namespace Gache.Archive.Replays;
@@ -21,7 +21,7 @@ internal sealed record HandedCopy(CopiedSlots Head, SlotState State, ulong Store
 /// <summary>Copies the slots that a shard hands over during a replay. By the target's clock, they may arrive after the moment.</summary>
 /// <param name="shard">The shard.</param>
 /// <param name="spool">Takes the pages of large slots; null to hold them in memory.</param>
-internal sealed class HandedCopies(ShardId shard, ValueSpool? spool)
+internal sealed class HandedCopies(ShardId shard, ScratchFile? spool)
 {
     /// <summary>The clocks of two leaders may differ by this much.</summary>
     private const ulong KeptMilliseconds = 10_000;

@@ -1,5 +1,5 @@
 using Gache.Primitives;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Replication.Past;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -16,18 +16,17 @@ public sealed class PastReplay : IDisposable
     private readonly List<byte[]> parts = []; // of a group whose last entry has not come
     private readonly MassDeletions deletions = new();
     private readonly Dictionary<string, Queue<(string Name, ulong Date, ulong IndexBefore)>> lastDeletions = []; // by application
-    private readonly ScratchFile? values;
     private ulong lastTerm;
     private UInt128? restoring; // the checksum of the snapshot whose chunks are coming
 
     /// <summary>Begins with an empty store.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="scratch">The place for large values; null to hold them in memory.</param>
+    /// <param name="scratch">The place for data beyond its memory; null to hold all in memory.</param>
     /// <param name="handed">Takes large slots that the shard hands over. A <see cref="PastBackup"/> reads them after the replay.</param>
     public PastReplay(ShardId shard, ScratchSpace? scratch = null, ScratchFile? handed = null)
     {
         (Shard, Handed) = (shard, new HandedCopies(shard, handed));
-        if (scratch is not null) Store.Cold.SpillTo(values = new ScratchFile(scratch), scratch.MemoryBytes);
+        scratch?.Attach(Store);
     }
 
     /// <summary>The shard.</summary>
@@ -101,7 +100,6 @@ public sealed class PastReplay : IDisposable
     public void Dispose()
     {
         Store.Dispose();
-        values?.Dispose();
     }
 
     private void BeginRestore(SnapshotHead head)

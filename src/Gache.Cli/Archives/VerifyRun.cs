@@ -4,7 +4,7 @@ using Gache.Archive.Reading;
 using Gache.Cli.Backups;
 using Gache.Cli.Terminals;
 using Gache.Primitives;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Archive;
 using Gache.Node.Access;
+using Gache.Replication.Paging;
 using Gache.Server.Hosting;
 using Gache.Store;
 using Gache.Store.Backups;
@@ -19,6 +20,7 @@ internal static class BackupCheck
         var progress = BackupProgress.Of(errors);
         using Stream stream = await BackupCommand.OpenAsync(file, progress.Say, stop).ConfigureAwait(false);
         using var store = new KeyValueStore();
+        ScratchSpace.Temporary.Attach(store); // a queue may be one slot, and larger than the memory
         try
         {
             BackupReader backup = await BackupReader.OpenAsync(stream, stop).ConfigureAwait(false);

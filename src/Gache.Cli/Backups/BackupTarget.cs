@@ -2,7 +2,7 @@ using Gache.Archive;
 using Gache.Log.Files;
 using Gache.Primitives.Files;
 using Gache.Replication;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Backups;

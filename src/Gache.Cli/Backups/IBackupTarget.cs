@@ -2,7 +2,7 @@ using Gache.Archive;
 using Gache.Archive.Objects;
 using Gache.Archive.Stores;
 using Gache.Replication.Archives;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Backups;

@@ -5,7 +5,7 @@ using Gache.Lifecycle.Recovery;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Primitives;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;
 using Gache.Store.Settings;

@@ -4,7 +4,7 @@ using Gache.Cli.Archives;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Server.Hosting;
 using Gache.Store.Settings;
 

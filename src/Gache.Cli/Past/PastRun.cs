@@ -2,7 +2,7 @@ using Gache.Archive;
 using Gache.Archive.Replays;
 using Gache.Cli.Archives;
 using Gache.Cli.Backups;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;

@@ -2,7 +2,7 @@ using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Saves;
 using Gache.Replication.Node;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Replication.Reads;
 using Gache.Server.Hosting;
 using Gache.Store;
@@ -106,7 +106,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderHandover? handover, Ti
     private async Task<ulong?> CopyAsync(IShard shard, FileStream spool, SaveRequest request, CancellationToken cancel)
     {
         var copier = new SlotCopier(SlotSet.All, shard.Status.Shard, SpareBytesOf(shard)) { NeedsOneIndex = true };
-        var backup = new BackupWriter(shard.Status.Cluster, clock.GetUtcNow()) { DefersColdValues = true };
+        var backup = new BackupWriter(shard.Status.Cluster, clock.GetUtcNow());
         ulong? revision = null;
         (int? Slot, long Start) present = default;
         try
@@ -119,7 +119,6 @@ internal sealed class DumpSaver(RedisFolder folder, FolderHandover? handover, Ti
                     return copier.CopyNext(store, now, backup);
                 }).ConfigureAwait(false);
                 request.OnBegun?.Invoke();
-                backup.ReadColdValues();
 
                 // Each slot will be loaded once more, and a single key may be most of the store. Its cold values need no memory.
                 long slotBytes = Math.Min(backup.Length - present.Start, shard.Status.StoreBytes + SpareBytesOf(shard));

@@ -1,7 +1,7 @@
 using Gache.Commands.Scripts.Functions;
 using Gache.Primitives;
 using Gache.Rdb;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Eviction;

@@ -10,7 +10,7 @@ using Gache.Cli.Terminals;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Replication.Archives;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Server.Hosting;
 using Gache.Transfer;
 using Gache.Transfer.Files;

@@ -4,7 +4,6 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
-using Gache.Store.Overflow;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
 
@@ -65,7 +64,7 @@ internal sealed class SlotSender(
         // A slot that was handed over before this shard rose has no new records. But a recovered target may have an earlier level.
         bool isChecked = !isHanded || shards.LeaderOf(target) is null;
         (uint level, long backlogBytes) =
-            await own.InspectAsync(store => (store.FeatureLevel, store.Cold.ListedBytesOf(slot))).ConfigureAwait(false);
+            await own.InspectAsync(store => (store.FeatureLevel, store.Pager.IsInUse ? store.RecordBytesOf(slot) : 0)).ConfigureAwait(false);
         if (isChecked && !FeatureLevels.AllowsMove(level, peer.FeatureLevel))
         {
             return $"the target shard's feature level is lower than this shard's ({level}). "
@@ -135,10 +134,6 @@ internal sealed class SlotSender(
             answer = await InsistAsync(convoy, stream, CallKind.ImportOwn, target, takeOver.Encode()).ConfigureAwait(false);
             if (answer != MoveAnswer.Owned) return Words(answer);
         }
-        catch (ColdValueException failure)
-        {
-            return failure.Message;
-        }
         finally
         {
             await EndAsync(own, export).ConfigureAwait(false);
@@ -147,16 +142,8 @@ internal sealed class SlotSender(
         return await ConfirmAsync(convoy, slot, target, epoch, begun).ConfigureAwait(false);
     }
 
-    /// <summary>Reads the next records. Their cold values are read outside the step.</summary>
-    private async Task<(byte[] Records, bool IsDone, bool HasFailed)> ReadAsync(Replica own, SlotExport export, bool isLast)
-    {
-        using var gaps = new ColdReads();
-        (byte[] Records, bool, bool) read = await own.InspectAsync(_ =>
-            (export.Next(options.ChunkBytes, gaps), isLast ? export.IsCaughtUp : export.IsNearlyCaughtUp, export.HasFailed))
-            .ConfigureAwait(false);
-        if (!gaps.IsEmpty) await own.WaitForDiskAsync(() => gaps.Fill(read.Records)).ConfigureAwait(false);
-        return read;
-    }
+    private Task<(byte[] Records, bool IsDone, bool HasFailed)> ReadAsync(Replica own, SlotExport export, bool isLast) =>
+        own.InspectAsync(_ => (export.Next(options.ChunkBytes), isLast ? export.IsCaughtUp : export.IsNearlyCaughtUp, export.HasFailed));
 
     private string? WhyHeld() => IsHeld ? "a backup is being taken; the move continues after it" : null;
 

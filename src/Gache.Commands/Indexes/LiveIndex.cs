@@ -37,7 +37,6 @@ internal sealed class LiveIndex
     private (ScanPosition Position, int Prefix)? scan;
     private (SlotSet Slots, int NextId)? sweep;
     private int lastScanned;
-    private bool awaitsDisk;
     private bool mayExpire; // true once the index has met a document that expires, or that has such a field
     private (int Documents, long Bytes) earlierSize, laterSize; // noted whenever the documents have doubled
 
@@ -159,14 +158,7 @@ internal sealed class LiveIndex
     /// <summary>Indexes listed keys, and then removes those of lost slots. Searches wait for new slots, but not for lost ones.</summary>
     public void UpdateSlots(ref long left)
     {
-        while (left > 0 && waiting.Count > 0)
-        {
-            // Another thread reads a document's cold values. It gets one try, so that the build always goes on.
-            awaitsDisk = !awaitsDisk && store.Cold.Bytes > 0 && store.BeginLoad(waiting.First());
-            if (awaitsDisk) left = 0;
-            else Update(waiting.First(), MaxWorkInStep, ref left);
-        }
-
+        while (left > 0 && waiting.Count > 0) Update(waiting.First(), MaxWorkInStep, ref left);
         while (left > 0 && IsSweeping) Sweep(ref left);
     }
 

@@ -4,7 +4,7 @@ using Gache.Search;
 using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Eviction;
-using Gache.Store.Overflow;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Commands.Indexes;
@@ -280,8 +280,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         long freeBytes = FreeBytes;
         if (failed.Find(MayWork) is { } next) Retry(next);
 
-        bool MayWork(FailedIndex one) =>
-            one.LacksValue ? store.Cold.Failure is null : freeBytes > one.RetryAboveBytes || store.ContentBytes < one.RetryBelowBytes;
+        bool MayWork(FailedIndex one) => freeBytes > one.RetryAboveBytes || store.DataBytes < one.RetryBelowBytes;
     }
 
     private void Retry(FailedIndex index)
@@ -339,15 +338,11 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         string cure = lacksHeap ? "give the nodes more memory" : "raise --max-memory";
         string reason = bug is null
             ? $"the index '{name}' does not fit into memory. Delete keys, drop an index, or {cure}. It is then built again"
-            : bug is ColdValueException ? $"the index '{name}' needs a value that cannot be read. It is built again after that alarm"
             : $"the index '{name}' hit a bug in gache. See the log";
         long retryAboveBytes = bug is null ? Math.Max(FreeBytes, index.Bytes) / 4 * 5 : long.MaxValue;
         bool wasOnTrial = bug is null && !index.IsAllowed;
-        failed.Add(new FailedIndex(index.Definition, reason, retryAboveBytes, store.ContentBytes / 5 * 4, index.Hash, wasOnTrial)
-        {
-            LacksValue = bug is ColdValueException,
-        });
-        if (bug is not (null or ColdValueException)) options.Failed(bug);
+        failed.Add(new FailedIndex(index.Definition, reason, retryAboveBytes, store.DataBytes / 5 * 4, index.Hash, wasOnTrial));
+        if (bug is not (null or ScratchFailedException)) options.Failed(bug); // that one ends the node
     }
 
     private void Measure()
@@ -371,8 +366,5 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
 
     /// <summary>An index that was given up. It is built again with so much free memory, so little data, or once it is allowed.</summary>
     private sealed record FailedIndex(
-        IndexDefinition Definition, string Reason, long RetryAboveBytes, long RetryBelowBytes, ulong Hash, bool WasOnTrial)
-    {
-        public bool LacksValue { get; init; }
-    }
+        IndexDefinition Definition, string Reason, long RetryAboveBytes, long RetryBelowBytes, ulong Hash, bool WasOnTrial);
 }

@@ -4,7 +4,7 @@ using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
 using Gache.Replication.Clocks;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
@@ -103,11 +103,10 @@ public sealed class ClusterRestore
         CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(targets);
-        using ScratchFile? values = OpenScratch();
         KeyValueStore[] stores = [.. targets.Select(_ => new KeyValueStore())];
         try
         {
-            byte[]? users = await LoadAsync(backup, [.. targets.Select(static one => one.Shard)], stores, values, read, cancel)
+            byte[]? users = await LoadAsync(backup, [.. targets.Select(static one => one.Shard)], stores, read, cancel)
                 .ConfigureAwait(false);
             byte[]? copy = users is not null && AccessCloses(users) ? users : null;
             for (int i = 0; i < stores.Length; i++) Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i], copy);
@@ -132,28 +131,24 @@ public sealed class ClusterRestore
         BackupReader backup, RestoredShard shard, CacheKeys? overflow, IFile file, Action<long> read, CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(shard);
-        using ScratchFile? values = OpenScratch();
         using var store = new KeyValueStore();
-        await LoadAsync(backup, [shard], [store], values, read, cancel).ConfigureAwait(false);
+        await LoadAsync(backup, [shard], [store], read, cancel).ConfigureAwait(false);
         MemberSeed.WriteSnapshot(file, shard.Who.Shard, MetaOf(shard.Who.Node, store.AppliedIndex), store);
-        CacheKeys? listed = new SettingValues { Overflow = overflow }.With(store.Settings.Cluster).Overflow;
-        return new RestoredSnapshot(store.AppliedIndex, store.UserKeyCount, store.BytesWithOverflow(listed));
+        return new RestoredSnapshot(store.AppliedIndex, store.UserKeyCount, overflow is null ? store.Bytes : store.PinnedBytes);
     }
 
     /// <summary>Returns the metadata of a restored shard's snapshot. Its only member announces its addresses when it runs.</summary>
     internal static SnapshotMeta MetaOf(NodeId node, ulong index) =>
         new(index, FirstTerm, new Configuration([new Member(node, "", "")], [node]));
 
-    private ScratchFile? OpenScratch() => Scratch is null ? null : new ScratchFile(Scratch);
-
     /// <summary>Loads each shard into its store. Returns the users, if one of these shards keeps them.</summary>
     private async Task<byte[]?> LoadAsync(
-        BackupReader backup, RestoredShard[] shards, KeyValueStore[] stores, ScratchFile? values, Action<long> read,
+        BackupReader backup, RestoredShard[] shards, KeyValueStore[] stores, Action<long> read,
         CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(backup);
         ArgumentNullException.ThrowIfNull(read);
-        if (values is not null) Array.ForEach(stores, store => store.Cold.SpillTo(values, Scratch!.MemoryBytes / stores.Length));
+        Array.ForEach(stores, store => Scratch?.Attach(store, stores.Length));
         var age = new BackupAge(backup.Begun, now, CountsDowntime);
         BackupLoader[] loaders = [.. shards.Select((shard, i) => Prepare(stores[i], shard, age))];
         OverdueKeys? overdue = Overdue is null ? new(age) : null;

@@ -8,7 +8,6 @@ using Gache.Raft.Membership;
 using Gache.Replication;
 using Gache.Replication.Apply;
 using Gache.Replication.Node.Recovery;
-using Gache.Replication.Overflow;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
@@ -229,7 +228,7 @@ public sealed class ShardRecovery : IDisposable
             foreach (Entry entry in read)
             {
                 bool isWhole = EntryGroups.FateOf(entry, start.Core, start.Core.LastIndex) == GroupFate.Whole;
-                if (entry.Kind == EntryKind.Command && isWhole) SegmentValues.Apply(start.Store, start.Log, entry);
+                if (entry.Kind == EntryKind.Command && isWhole) start.Store.Apply(entry.Index, entry.Payload.Span);
                 else start.Store.ApplyNothing(entry.Index);
             }
         }

@@ -20,6 +20,9 @@ public interface IFile : IDisposable
     /// <exception cref="FileFailedException">The read failed.</exception>
     int Read(long offset, Span<byte> into);
 
+    /// <summary>Fills <paramref name="into"/> if the system has all these bytes in memory. Otherwise it returns false at once.</summary>
+    bool TryReadCached(long offset, Span<byte> into) => false;
+
     /// <summary>Writes all the bytes. The file grows if they go beyond its end.</summary>
     /// <exception cref="FileFailedException">The write failed, perhaps after a part of the bytes (P3: never retried).</exception>
     void Write(long offset, ReadOnlySpan<byte> bytes);

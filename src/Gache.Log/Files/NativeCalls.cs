@@ -129,6 +129,22 @@ internal static partial class NativeCalls
         return error;
     }
 
+    /// <summary>Fills a buffer from the system's cache. Returns false if that would need the disk.</summary>
+    public static unsafe bool TryReadCached(SafeFileHandle file, long offset, Span<byte> into)
+    {
+        const int NoWait = 8;
+        long call = RuntimeInformation.ProcessArchitecture switch { Architecture.X64 => 327, Architecture.Arm64 => 286, _ => 0 };
+        fixed (byte* start = into)
+        {
+            nint* vector = stackalloc nint[] { (nint)start, into.Length };
+            return call != 0 && ReadVector(call, file, vector, 1, offset, 0, NoWait) == into.Length;
+        }
+    }
+
+    // preadv2, by its number: older C libraries lack the function.
+    [LibraryImport("libc", EntryPoint = "syscall")]
+    private static unsafe partial long ReadVector(long call, SafeFileHandle file, nint* vector, long count, long offset, long high, long flags);
+
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags, int mode);
 

@@ -30,6 +30,9 @@ internal sealed class RealFile(string path, SafeFileHandle handle) : IFile
         }
     }
 
+    /// <inheritdoc/>
+    public bool TryReadCached(long offset, Span<byte> into) => OperatingSystem.IsLinux() && NativeCalls.TryReadCached(handle, offset, into);
+
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
         try

@@ -37,7 +37,7 @@ internal sealed class RecordReplay(RecoveredLog log, SnapshotMeta? whole, LogOpt
             case RecordType.Entry when RecordBody.TryReadEntry(record, out ulong index, out ulong term, out EntryKind kind, out ReadOnlySpan<byte> payload):
                 if (IsBehindGap) CloseGap(segment, offset, index, term);
                 if (!tail.CanAppend(index)) throw Misplaced(segment, offset, $"entry {index} follows entry {tail.LastIndex}");
-                log.Index.StageEntry(index, new LogPosition(segment.Number, offset), segment.BytesBefore + offset, payload.Length);
+                log.Index.StageEntry(index, new LogPosition(segment.Number, offset), segment.BytesBefore + offset);
                 tail.Append(index, term);
                 if (kind == EntryKind.Configuration) log.Configurations.Add(new Entry(index, term, kind, payload.ToArray()));
                 else if (kind == EntryKind.Command && options.LevelOf(payload) is var level && level > options.KnownLevel) log.UnknownLevels.Add((index, level, segment.File.Path));

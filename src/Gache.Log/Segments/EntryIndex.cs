@@ -38,14 +38,10 @@ internal sealed class EntryIndex
         }
     }
 
-    /// <summary>The exact places of large entries.</summary>
-    public EntryPlaces Places { get; } = new();
-
     private ulong First => runs.Count > 0 ? runs[0].First : lastIndex + 1;
 
-    public void StageEntry(ulong index, LogPosition position, long bytesBefore, int payloadBytes)
+    public void StageEntry(ulong index, LogPosition position, long bytesBefore)
     {
-        if (payloadBytes > EntryPlaces.LeastPayloadBytes) Places.Add(index, position);
         if (lastPlace.Segment == position.Segment && position.Offset - lastPlace.Offset < BytesPerRun) return;
         lastPlace = position;
         staged.Add(new StagedChange(Removed: null, new IndexRun(index, position, bytesBefore)));
@@ -121,7 +117,6 @@ internal sealed class EntryIndex
     public void ForgetUpTo(ulong segment)
     {
         lock (gate) runs.RemoveAll(r => r.Position.Segment <= segment);
-        Places.ForgetUpTo(segment);
     }
 
     // Returns the last run whose first index is not above this index.

@@ -27,7 +27,7 @@ public sealed class SnapshotReader : IDisposable
     /// <summary>The length of the file in bytes. A transfer sends all of them.</summary>
     public long Length => file.Length;
 
-    /// <summary>The offset of the next chunk's frame in the file; see <see cref="SnapshotWriter.FrameBytes"/>.</summary>
+    /// <summary>The offset of the next chunk's frame in the file.</summary>
     public long Offset => offset;
 
     /// <summary>Opens a snapshot and checks its head.</summary>
@@ -89,10 +89,6 @@ public sealed class SnapshotReader : IDisposable
     /// <returns>How many bytes were read. Fewer than requested only at the end of the file.</returns>
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public int ReadRaw(long from, Span<byte> into) => file.Read(from, into);
-
-    /// <summary>Opens the file a second time, for a caller that reads parts of it later.</summary>
-    /// <exception cref="FileFailedException">The disk failed.</exception>
-    public IFile OpenAgain() => files.Open(Path);
 
     /// <inheritdoc/>
     public void Dispose()

@@ -10,9 +10,6 @@ public sealed class SnapshotWriter : IDisposable
     /// <summary>The maximum size of a chunk in bytes.</summary>
     public const int MaxChunkBytes = SnapshotChunkFormat.MaxBytes;
 
-    /// <summary>The bytes that the file has before each chunk: its length and its checksum.</summary>
-    public const int FrameBytes = SnapshotChunkFormat.HeadBytes;
-
     // Syncing much data at once delays the log's sync, which waits for the same disk.
     private const long SyncEveryBytes = 1 << 20;
     private const long UrgentSyncEveryBytes = 64 << 20; // another node may use the disk

@@ -20,9 +20,21 @@ internal sealed class Backlog(WriteAheadLog log)
     public Entry Take(ulong index, ulong limit)
     {
         if (piece.Count == 0 || piece[0].Index > index || piece[^1].Index < index) piece = NextPiece(index, limit);
-        Entry entry = piece[(int)(index - piece[0].Index)];
-        if (entry.Index == piece[^1].Index) piece = [];
-        return entry;
+        return piece[(int)(index - piece[0].Index)];
+    }
+
+    /// <summary>Frees the piece in memory if all its entries are applied.</summary>
+    public void Applied(ulong index)
+    {
+        if (piece.Count > 0 && piece[^1].Index <= index) piece = [];
+    }
+
+    /// <summary>Returns an entry if it is in memory already.</summary>
+    public bool TryPeek(ulong index, out Entry entry)
+    {
+        bool isThere = piece.Count > 0 && piece[0].Index <= index && index <= piece[^1].Index;
+        entry = isThere ? piece[(int)(index - piece[0].Index)] : default;
+        return isThere;
     }
 
     private List<Entry> NextPiece(ulong index, ulong limit)

@@ -56,7 +56,6 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
         if (!waitsForEviction) unpausedTick = state.NowTick;
         bool mayEvict = state.Evictor is { WillFreeMemory: true } && state.Since(unpausedTick) < LongestPauseTicks;
         IndexWork allowed = waitsForEviction && mayEvict && !isStarting ? IndexWork.Keys : IndexWork.Keys | IndexWork.Slots;
-        if (state.Store.Cold.IsLoading) allowed = IndexWork.Keys; // a build waits for cold values, whose arrival starts a step
         indexes.Memory = new IndexMemory(space.OwnLimitBytes, mayEvict ? state.Evictor!.Keys : null, isStarting);
         indexes.Work(isResting ? IndexWork.None : allowed);
         (left, IsFarBehind) = (indexes.Left, indexes.AreFarBehind);

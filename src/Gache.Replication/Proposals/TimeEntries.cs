@@ -3,6 +3,7 @@ using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using Gache.Store.Paging;
 using Gache.Store.Time;
 
 namespace Gache.Replication.Proposals;
@@ -17,6 +18,7 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
 
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
+    private LoadRounds rounds;
     private ulong lastIndex;
     private long lastTick;
     private ulong lastDate;
@@ -28,7 +30,7 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
         && (datedTerm == core.Term ? state.AppliedIndex < datedIndex : store.NextDate <= state.Clock.Date);
 
     /// <summary>True if a read needs an entry, or if something in the store has expired.</summary>
-    public bool IsDue => overdue.NeedEntry || (HasExpiries && MayFollowLast && MillisecondsToNext() == 0);
+    public bool IsDue => overdue.NeedEntry || (HasExpiries && MayFollowLast && MillisecondsToNext() == 0 && !AwaitsDisk());
 
     /// <summary>If more had expired at once than one entry deletes, the next entry follows as soon as the last one is applied.</summary>
     private bool MayFollowLast => state.AppliedIndex >= lastIndex && (store.IsBehind || state.Since(lastTick) >= EveryTicks);
@@ -55,7 +57,7 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
     /// <summary>Proposes an entry, and returns its index. Call this only if the core takes proposals.</summary>
     public ulong Propose()
     {
-        Moment now = state.Now;
+        (Moment now, rounds) = (state.Now, default);
         bool sweepsFurther = store.HurriesDroppedItems;
         bool hasDate = store.HasDates && (!sweepsFurther || overdue.NeedEntry || store.NextDate <= now.Date);
         (lastTick, lastDate) = (state.NowTick, hasDate ? now.Date : 0);
@@ -71,6 +73,22 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
 
     /// <summary>Forgets the last entry, because a new leadership begins.</summary>
     public void Restart() => lastIndex = 0;
+
+    /// <summary>Reads the keys of the next entry first. All later entries and reads would wait while apply does that.</summary>
+    private bool AwaitsDisk()
+    {
+        if (!store.Pager.IsInUse) return false;
+        PageJob? read = rounds.Awaited;
+        if (read is null)
+        {
+            var loads = new Loads(isGuess: false);
+            store.LoadExpired(state.Now, ref loads);
+            read = rounds.Await(loads);
+        }
+
+        if (read?.Await(state.Wake) is false) state.Wake();
+        return read is not null;
+    }
 
     private ulong MillisecondsToNext()
     {

@@ -3,6 +3,7 @@ using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Memory;
+using Gache.Store.Paging;
 using Gache.Store.Time;
 
 namespace Gache.Replication.Reads;
@@ -151,6 +152,14 @@ public sealed class KeyReads
         }
 
         return served;
+    }
+
+    /// <summary>After one key has met data on disk, reads that of all keys. Returns the read to wait for.</summary>
+    internal PageJob Load(KeyValueStore store, ColdDataException first)
+    {
+        var loads = new Loads(isGuess: false);
+        for (int i = 0; i < Count && !loads.IsCut; i++) store.LoadKey(keys[i].Span, withValue: true, ref loads);
+        return loads.Awaited ?? first.Read;
     }
 
     private ReadAnswer Read(KeyValueStore store, int index, Func<Moment> now)

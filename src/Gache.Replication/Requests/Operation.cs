@@ -14,6 +14,9 @@ internal abstract class Operation : IAnswered
     /// <summary>The tick after which the request is answered without a result.</summary>
     public long DeadlineTick { get; set; }
 
+    /// <summary>Rises with each wait for data on disk.</summary>
+    public int DiskWaits { get; set; }
+
     /// <summary>The condition that the request waits for. Nearly always null.</summary>
     public WaitingRequest? Waiting { get; set; }
 

@@ -1,4 +1,5 @@
 using System.Threading.Tasks.Sources;
+using Gache.Replication.Paging;
 using Gache.Replication.Reads;
 using Gache.Store.Effects;
 
@@ -37,7 +38,7 @@ internal sealed class RequestOperation(StoreRequest request) : RoundOperation, I
     /// <summary>Runs the request. If that throws, the replica ends, and the request <see cref="StoreRequest.IsFatal"/>.</summary>
     public bool Run(AppliedKeys keys, Refusal? noSpace)
     {
-        request.IsFatal = true;
+        (request.IsFatal, keys.HasWaitedEnough) = (true, ColdRequests.HasWaitedEnough(this));
         bool hasRun = request.Run(keys, noSpace);
         request.IsFatal = false;
         return hasRun;

@@ -1,6 +1,5 @@
 using Gache.Log.Snapshots;
 using Gache.Primitives;
-using Gache.Replication.Overflow;
 using Gache.Store;
 using Gache.Store.Snapshots;
 
@@ -15,18 +14,9 @@ internal static class SnapshotLoading
     public static void Into(KeyValueStore store, SnapshotReader reader)
     {
         store.Clear();
-        var values = new SnapshotValues();
-        try
-        {
-            store.BeginRestore(ReadHead(reader), values);
-            if (store.Cold.IsOn) values.Complete(reader.OpenAgain());
-            ReadChunks(store, reader, values);
-            store.FinishRestore(reader.Head.Checksum);
-        }
-        finally
-        {
-            values.Release();
-        }
+        store.BeginRestore(ReadHead(reader));
+        ReadChunks(store, reader);
+        store.FinishRestore(reader.Head.Checksum);
     }
 
     /// <summary>Reads the first chunks, which describe the state.</summary>
@@ -45,24 +35,16 @@ internal static class SnapshotLoading
         return head;
     }
 
-    private static void ReadChunks(KeyValueStore store, SnapshotReader reader, SnapshotValues values)
+    private static void ReadChunks(KeyValueStore store, SnapshotReader reader)
     {
-        long offset = reader.Offset;
         if (reader.Length < LeastToReadAhead)
         {
-            while (reader.TryReadChunk(out ReadOnlyMemory<byte> chunk)) Restore(chunk.Span);
+            while (reader.TryReadChunk(out ReadOnlyMemory<byte> chunk)) store.RestoreChunk(chunk.Span);
         }
         else
         {
             using var ahead = new ChunksAhead(reader);
-            while (ahead.TryTake(out ReadOnlySpan<byte> chunk)) Restore(chunk);
-        }
-
-        void Restore(ReadOnlySpan<byte> chunk)
-        {
-            values.AddChunk(offset + SnapshotWriter.FrameBytes);
-            offset += SnapshotWriter.FrameBytes + chunk.Length;
-            store.RestoreChunk(chunk);
+            while (ahead.TryTake(out ReadOnlySpan<byte> chunk)) store.RestoreChunk(chunk);
         }
     }
 }

@@ -91,7 +91,6 @@ internal sealed class SnapshotSchedule
         if (HasShrunkSinceFixedIndex) shrunkTick = state.NowTick;
         lastFixed = (state.NowTick, StateBytes, 0);
         isFixedIndexDue = false;
-        isDue |= store.Cold.WantsSnapshot && MayTry; // the leader comes here once after a new list, perhaps before the next look
         BeginAt(index);
     }
 
@@ -200,10 +199,10 @@ internal sealed class SnapshotSchedule
     /// <summary>True while a start applies the log that it has found. A snapshot would keep the old form of each replayed record.</summary>
     private bool IsReplaying => state.AppliedIndex < Math.Min(lastIndexAtStart, core.LastIndex);
 
-    private long StateBytes => store.Bytes + store.Cold.ListedBytes;
+    private long StateBytes => store.Bytes;
 
     /// <summary>True if a snapshot is needed although no entry may have come since the last one.</summary>
-    private bool IsWanted => files.WantsSnapshot || store.Cold.WantsSnapshot;
+    private bool IsWanted => files.WantsSnapshot;
 
     private bool MayTry => state.ReadOnlyBecause is null && state.Since(lastFailure.Tick) >= lastFailure.PauseTicks && !HadNoRoomForLess();
 
@@ -243,8 +242,8 @@ internal sealed class SnapshotSchedule
         begunWith = (space.FreeBytes, store.DataBytes);
         replacedBytes = taker.LastSizeBytes;
 
-        // A snapshot hurries because old records take memory. Cold values take none, and a backlog of gigabytes would saturate the disk.
-        long pacedBytes = store.Cold.Bytes > 0 ? StateBytes - store.Cold.Bytes : Math.Max(StateBytes, taker.LastSizeBytes);
+        // A snapshot hurries because old records take memory. Data on disk takes none, and a backlog of gigabytes would saturate the disk.
+        long pacedBytes = store.Pager.IsInUse ? store.ResidentBytes : Math.Max(StateBytes, taker.LastSizeBytes);
         taker.Begin(store, new SnapshotMeta(index, term, core.ConfigurationAt(index)), old.DurableIndex, pacedBytes);
     }
 

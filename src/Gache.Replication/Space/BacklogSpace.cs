@@ -24,7 +24,7 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     private (long Tick, (string, string) Texts)? largest;
 
     /// <summary>The keys that may pile up. The list in the log goes first: it stays in force while their values need it.</summary>
-    public CacheKeys? Keys => store.Cold.Keys ?? state.Settings.Values.Overflow;
+    public CacheKeys? Keys => state.Settings.Values.Overflow;
 
     /// <inheritdoc cref="ReplicaStatus.IsAtLimit"/>
     public bool IsAtLimit => space.Tightest is var limit && limit.HasReached(AtLimitPercent) && !IsEvicting(limit);

@@ -65,7 +65,7 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
         long batchBytes = Math.Max(1, freeBytes / MaxIndexBytesOfByte) - pending.Bytes;
 
         // That one write may be a large transaction. It gets a further twentieth of the limit, at the present ratio of sizes.
-        double factor = 1 + (UsedBytes / (double)Math.Max(store.ContentBytes, space.MemoryBoundBytes / 100));
+        double factor = 1 + (UsedBytes / (double)Math.Max(store.DataBytes, space.MemoryBoundBytes / 100));
         long maxGrowthBytes = freeBytes <= 0 ? 0 : (long)((freeBytes + (space.MemoryBoundBytes / 20.0)) / factor);
         return new IndexedWrites(Math.Max(0, batchBytes), maxGrowthBytes);
     }

@@ -1,6 +1,5 @@
 using Gache.Primitives;
 using Gache.Store.Commands;
-using Gache.Store.Overflow;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -35,7 +34,6 @@ public sealed class BackupLoader
         ArgumentNullException.ThrowIfNull(wanted);
         (this.store, this.wanted, this.restored) = (store, wanted, restored);
         if (restored is not null) Do(FeatureLevels.Encode(FeatureLevels.Latest)); // a new shard has no earlier version that it could go back to
-        else store.Cold.SpillTo(new DiscardedValues(), memoryBytes: 0); // a queue may be one slot, and larger than the memory
         if (wanted.Count > 0) GiveAway(wanted);
     }
 
@@ -129,18 +127,4 @@ public sealed class BackupLoader
         $"a slot could not be loaded: command {command[0]} was refused");
 
     private static BackupDamagedException Different(int slot) => new($"slot {slot} differs from what was backed up");
-
-    /// <summary>A check compares the checksums of large values, and never reads them again.</summary>
-    private sealed class DiscardedValues : ValueSpool
-    {
-        public override string Path => "the discarded values of a check";
-
-        public override long? TryAppend(ReadOnlySpan<byte> value) => 0;
-
-        public override bool TryRead(long offset, Span<byte> into) => false;
-
-        protected override void Close()
-        {
-        }
-    }
 }

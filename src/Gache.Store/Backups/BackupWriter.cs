@@ -1,7 +1,4 @@
-using System.Buffers.Binary;
-using System.Runtime.InteropServices;
 using Gache.Primitives;
-using Gache.Store.Overflow;
 using Gache.Store.Settings;
 
 namespace Gache.Store.Backups;
@@ -14,8 +11,6 @@ public sealed class BackupWriter
 
     private readonly ByteWriter buffer = new(1 << 16);
     private uint checksum;
-    private ColdReads? gaps; // null unless a frame lacks values. That frame and the later ones have no checksum yet
-    private int firstUnsealed;
     private long sent;
     private int slots;
     private long keys;
@@ -34,17 +29,7 @@ public sealed class BackupWriter
     }
 
     /// <summary>The bytes that were written and not cleared. They are valid until the next write.</summary>
-    public ReadOnlyMemory<byte> Pending
-    {
-        get
-        {
-            Invariant.Holds(gaps is null, "a page of a backup is used before its cold values are read");
-            return buffer.WrittenMemory;
-        }
-    }
-
-    /// <summary>True if the store's owner must not wait for cold values. Call <see cref="ReadColdValues"/> after each page then.</summary>
-    public bool DefersColdValues { get; init; }
+    public ReadOnlyMemory<byte> Pending => buffer.WrittenMemory;
 
     /// <summary>The length of the whole backup so far, in bytes.</summary>
     public long Length => sent + buffer.Length;
@@ -56,21 +41,18 @@ public sealed class BackupWriter
         buffer.ClearAndTrim(MostKeptBytes);
     }
 
-    /// <summary>Reads the values that the pending bytes lack. It waits for the disk, and needs no store.</summary>
-    /// <exception cref="ColdValueException">A value cannot be read. The backup cannot go on.</exception>
-    public void ReadColdValues()
-    {
-        if (gaps is null) return;
-        gaps.Fill(MemoryMarshal.AsMemory(buffer.WrittenMemory).Span);
-        gaps = null;
-        for (int at = firstUnsealed; at < buffer.Length;) at = Seal(at);
-    }
-
     /// <summary>Writes records of a slot.</summary>
     /// <param name="slot">0 to 16,383.</param>
     /// <param name="isFirst">True if the slot begins here. Its earlier records do not count.</param>
     /// <param name="records">The records that <see cref="Moves.SlotExport"/> returned.</param>
-    public void WriteRecords(int slot, bool isFirst, ReadOnlySpan<byte> records) => WriteRecords(slot, isFirst, records, cold: null);
+    public void WriteRecords(int slot, bool isFirst, ReadOnlySpan<byte> records)
+    {
+        int at = Begin(BackupFrameKind.Records);
+        buffer.WriteUInt16((ushort)slot);
+        buffer.WriteBoolean(isFirst);
+        buffer.WriteBytes(records);
+        End(at);
+    }
 
     /// <summary>Writes that slots are complete.</summary>
     public void WriteSlots(in CopiedSlots copied)
@@ -116,23 +98,6 @@ public sealed class BackupWriter
         End(at);
     }
 
-    /// <summary>Writes records of a slot, and takes over their gaps.</summary>
-    internal void WriteRecords(int slot, bool isFirst, ReadOnlySpan<byte> records, ColdReads? cold)
-    {
-        int at = Begin(BackupFrameKind.Records);
-        buffer.WriteUInt16((ushort)slot);
-        buffer.WriteBoolean(isFirst);
-        if (cold is { IsEmpty: false })
-        {
-            if (gaps is null) (gaps, firstUnsealed) = (new ColdReads(), at);
-            gaps.TakeFrom(cold, buffer.Length);
-        }
-
-        buffer.WriteBytes(records);
-        End(at);
-        if (!DefersColdValues) ReadColdValues();
-    }
-
     private int Begin(BackupFrameKind kind)
     {
         int at = buffer.Length;
@@ -141,18 +106,11 @@ public sealed class BackupWriter
         return at;
     }
 
+    /// <summary>Writes the length of a frame, and its checksum, which continues that of the frame before.</summary>
     private void End(int at)
     {
         buffer.PatchUInt32(at, (uint)(buffer.Length - at - BackupFormat.FrameHeadBytes));
-        if (gaps is null) Seal(at);
-    }
-
-    /// <summary>Writes the checksum of a frame, which continues that of the frame before. Returns the end of the frame.</summary>
-    private int Seal(int at)
-    {
-        int length = BinaryPrimitives.ReadInt32LittleEndian(buffer.Written[at..]);
-        checksum = BackupFormat.Checksum(checksum, buffer.Written.Slice(at + BackupFormat.FrameHeadBytes, length));
+        checksum = BackupFormat.Checksum(checksum, buffer.Written[(at + BackupFormat.FrameHeadBytes)..]);
         buffer.PatchUInt32(at + sizeof(uint), checksum);
-        return at + BackupFormat.FrameHeadBytes + length;
     }
 }

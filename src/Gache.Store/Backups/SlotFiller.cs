@@ -63,7 +63,7 @@ internal sealed class SlotFiller(SlotTable table, NativeLedger ledger) : IDispos
         LargeBytes large = LargeBytes.Allocate(openTree, record.Key, record.Value.Length, ledger);
         record.Value.CopyTo(large.Bytes);
         large.Seal();
-        nint address = (record.IsHead ? large : table.Cold.Wrap(large, place: null)).Address;
+        nint address = large.Address;
         ReadOnlySpan<byte> tail = MemoryMarshal.AsBytes(new ReadOnlySpan<nint>(in address));
         flags |= BlockRecord.LargeFlag;
         table.Append(leaves, openTree, new RecordDraft(record.Key, flags, record.Revision, tail, record.Due));

@@ -2,7 +2,6 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Memory;
 using Gache.Store.Moves;
-using Gache.Store.Overflow;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 
@@ -58,6 +57,9 @@ internal sealed class SlotsCapture
     /// <summary>The first slot that is not complete in the backup, or null if all are.</summary>
     public int? NextSlot => left.TryPeek(out CopiedSlots next) ? next.First : null;
 
+    /// <summary>The old records.</summary>
+    public Preimages Preimages => preimages;
+
     private ReadOnlySpan<byte> LastKey => lastKey.AsSpan(0, lastKeyLength);
 
     /// <summary>Writes the next page, with about half a millisecond of work.</summary>
@@ -109,8 +111,7 @@ internal sealed class SlotsCapture
     {
         if (tree < 0) (tree, isFirst) = (slot, true);
         records.ClearAndTrim(PageBytes);
-        using var gaps = new ColdReads();
-        for (; tree < Trees.Count && TryWalkTree(maxBytes, gaps, ref recordsLeft); tree += Slot.Count)
+        for (; tree < Trees.Count && TryWalkTree(maxBytes, ref recordsLeft); tree += Slot.Count)
         {
             preimages.ForgetUpTo(tree, default);
             lastKeyLength = 0;
@@ -118,7 +119,7 @@ internal sealed class SlotsCapture
 
         if (records.Length > 0)
         {
-            target.WriteRecords(slot, isFirst, records.Written, gaps);
+            target.WriteRecords(slot, isFirst, records.Written);
             isFirst = false;
         }
 
@@ -134,7 +135,7 @@ internal sealed class SlotsCapture
     }
 
     /// <summary>Merges the present records of the tree with the old ones, which go first. Returns true at the end of the tree.</summary>
-    private bool TryWalkTree(int maxBytes, ColdReads gaps, ref int recordsLeft)
+    private bool TryWalkTree(int maxBytes, ref int recordsLeft)
     {
         if (table.Blocks.IsEmpty(tree) && preimages.Records.IsEmpty(tree)) return true;
         var present = default(BlockCursor);
@@ -146,7 +147,7 @@ internal sealed class SlotsCapture
             if (recordsLeft-- <= 0) return false;
             int order = present.IsAtEnd ? 1 : old.IsAtEnd ? -1 : present.Record.Key.SequenceCompareTo(old.Record.Key);
             BlockRecord record = order < 0 ? present.Record : old.Record;
-            if (!record.IsAbsent && !MovedRecords.TryAppend(records, tree, record, maxBytes, gaps)) return false;
+            if (!record.IsAbsent && !MovedRecords.TryAppend(records, tree, record, maxBytes)) return false;
             record.Key.CopyTo(lastKey);
             lastKeyLength = record.Key.Length;
             if (order <= 0) present.MoveNext();

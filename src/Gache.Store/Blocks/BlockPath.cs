@@ -8,7 +8,7 @@ internal unsafe struct BlockPath
 {
     // Every inner block has room for three children even with the longest keys, and merges keep blocks from becoming nearly empty. So memory is full long before a tree
     // has this many levels.
-    private const int MaxLevels = 40;
+    public const int MaxLevels = 40;
 
     private Blocks blocks;
     private Indexes indexes;

@@ -60,4 +60,7 @@ public static class FeatureGates
 
     /// <summary>A setting says which defaults the cluster has, and an explicit default is stored like any other value.</summary>
     public const uint ClusterDefaults = 11;
+
+    /// <summary>Any data may leave memory. A peer without this holds all but the large values of the keys in <c>--overflow</c>.</summary>
+    public const uint PagedData = 11;
 }

@@ -6,6 +6,7 @@ using Gache.Store.Commands;
 using Gache.Store.Items;
 using Gache.Store.Links;
 using Gache.Store.Migration;
+using Gache.Store.Paging;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -30,6 +31,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>No further command begins after this much work: about 10 ms.</summary>
     private const long MaxWork = 24L << 20;
 
+    /// <summary>A command that meets cold data after this much work is not tried again in the step: about 3 ms.</summary>
+    private const long MaxRepeatedWork = 8L << 20;
+
+    private const int MaxLoadedKeys = 1_024;
+
     /// <summary>The work of finding a key.</summary>
     private const int WorkOfKey = 2_048;
 
@@ -45,6 +51,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private List<(int Slot, string Prefix)>? newLinks;
     private LinkKind? linking; // of the present command; null if its links are not noted
     private BitArray? namedSlots; // of the present command, if its links are required
+    private bool awaitsValue;
     private long nextCheck;
     private SlotSet? without;
     private long work;
@@ -91,6 +98,12 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override long WorkLeft => maxWork - (work - workBefore);
 
+    /// <summary>The read from disk for which the last command got <see cref="CommandEnd.EntryFull"/>; null if there is none.</summary>
+    public PageJob? Awaited { get; private set; }
+
+    /// <summary>True if the present request has waited for the disk so often that its command should rather run as a long one.</summary>
+    public bool HasWaitedEnough { get; set; }
+
     /// <summary>Is told the large values that commands find, while their replies may go into a receipt; else null.</summary>
     internal NamedValues? Found { get; private protected set; }
 
@@ -109,7 +122,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void Begin(Moment now)
     {
         (Now, work, nextCheck) = (now, 0, WorkBetweenChecks);
-        coldBefore = (store.ColdWork, store.Cold.BlockingBytes);
+        coldBefore = (store.ColdWork, store.Pager.LoadedBytes);
         meter.Begin();
     }
 
@@ -125,9 +138,33 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void BeginCommand(int slot, SlotSet? outdated)
     {
         (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
-        (linking, HoldsDates) = (null, false);
+        (linking, HoldsDates, Awaited) = (null, false, null);
         maxWork = !IsLong ? MaxCommandWork : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
+    }
+
+    /// <summary>Lets the searches of a command throw a <see cref="ColdDataException"/>, unless it is long. Pass that to the next method.</summary>
+    public PagerMode RefuseColdData() => IsLong ? default : store.Pager.Refuse();
+
+    /// <summary>Refuses the present command, because it has met data on disk. It may run again once that is read.</summary>
+    public void Refuse(ColdDataException cold)
+    {
+        if (IsRefused) return;
+        bool isLarge = HasWaitedEnough || work - workBefore > MaxRepeatedWork;
+        Refuse(isLarge ? CommandEnd.TooMuchWork : CommandEnd.EntryFull);
+        (Awaited, awaitsValue) = (isLarge ? null : cold.Read, cold.IsOfValue);
+    }
+
+    /// <summary>After a command has met cold data, reads the keys that it and the next commands name. They then wait only once.</summary>
+    public void LoadNamed(IEnumerable<ReadOnlyMemory<byte>> keys)
+    {
+        var loads = new Loads(isGuess: false) { Awaited = Awaited };
+        foreach (ReadOnlyMemory<byte> key in keys.Take(MaxLoadedKeys))
+        {
+            if (!loads.IsCut) store.LoadKey(key.Span, awaitsValue, ref loads);
+        }
+
+        Awaited = loads.Awaited;
     }
 
     /// <summary>Begins to note the links between the present command's slots, unless the kind is null.</summary>
@@ -397,8 +434,8 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
 
     /// <summary>Values that were read from disk stay in memory until the step ends, so they count as allocations do.</summary>
     private void Measure(CommandLimits limits, long comingBytes) => Refuse(IsLong
-        ? meter.CheckLarge(limits, store.ResidentBytes, comingBytes)
-        : meter.Check(limits, comingBytes + store.Cold.BlockingBytes - coldBefore.Bytes));
+        ? meter.CheckLarge(limits, store.ResidentDataBytes, comingBytes)
+        : meter.Check(limits, comingBytes + store.Pager.LoadedBytes - coldBefore.Bytes));
 
     private StoredKey StateOf(int slot, ValueRef value)
     {
@@ -464,7 +501,7 @@ public enum CommandEnd
     /// <summary>The same, but the application's cache is being evicted. The command may run later.</summary>
     AwaitsEviction,
 
-    /// <summary>The command needs a value that is only on disk, and that cannot be read.</summary>
+    /// <summary>The command needs data that is only on disk, and that cannot be read.</summary>
     Unreadable,
 
     /// <summary>The command runs at a follower, and must not go on there.</summary>

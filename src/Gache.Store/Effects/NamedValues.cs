@@ -1,6 +1,5 @@
 using Gache.Primitives;
 using Gache.Store.Blocks;
-using Gache.Store.Overflow;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Effects;
@@ -50,16 +49,9 @@ public sealed class NamedValues
         {
             int tree = (int)reader.ReadUInt32();
             if (!store.Table.Blocks.TryFind(tree, reader.ReadBlob(), out BlockRecord record)) return false;
-            try
-            {
-                ReadOnlySpan<byte> value = NamedPartOf(tree, record.Value);
-                if (Crc32C.Compute(value) != reader.ReadUInt32()) return false;
-                whole.WriteBytes(value);
-            }
-            catch (ColdValueException)
-            {
-                return false;
-            }
+            ReadOnlySpan<byte> value = NamedPartOf(tree, record.Value);
+            if (Crc32C.Compute(value) != reader.ReadUInt32()) return false;
+            whole.WriteBytes(value);
         }
 
         content = whole.Written;

@@ -21,7 +21,7 @@ public sealed partial class Rehearsal
     {
         // An expiry is in the time of its slot, and apply may delete expired fields.
         if (from.MayExpire || from.Items > MaxCopiedItems) return false;
-        if (Store.Cold.MayHold(from.Key.Span) || Store.Cold.MayHold(to.Key.Span)) return false;
+        if (Store.NeedsWholeValues(from.Key.Span) || Store.NeedsWholeValues(to.Key.Span)) return false;
         Spend((from.Items * (WorkOfChange / 2)) + from.Bytes); // first, so that too many are refused at once
         NoteUnlogged(from.Bytes);
         if (IsRefused) return true;
@@ -45,7 +45,7 @@ public sealed partial class Rehearsal
     {
         if (changed.Find(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
         if (!TryFind(slot, source, out BlockRecord record) || !record.IsLarge || record.IsHead) return false;
-        if (Store.Cold.MayHold(source.Span) || Store.Cold.MayHold(target.Span)) return false;
+        if (Store.NeedsWholeValues(source.Span) || Store.NeedsWholeValues(target.Span)) return false;
         if (source.Span.SequenceEqual(target.Span))
         {
             ulong due = DueOf(slot, target, expiry);

@@ -49,7 +49,7 @@ public sealed partial class Rehearsal
     private ReadOnlySpan<byte> FindSpliceable(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value)
     {
         if (value.Length is <= BlockRecord.InlineBytesMax or > StoreLimits.MaxValueBytes) return default;
-        if (Store.FeatureLevel < FeatureGates.SplicedStrings || Store.Cold.MayHold(key.Span)) return default;
+        if (Store.FeatureLevel < FeatureGates.SplicedStrings || Store.NeedsWholeValues(key.Span)) return default;
         if (changed.Find(key).ValueBytes is not null || !TryReach(key, out int slot)) return default;
         if (!TryFind(slot, key, out BlockRecord old) || old.IsHead || old.ValueLength > StoreLimits.MaxValueBytes) return default;
         return PackedValue.HasMagic(value) || PackedValue.HasMagic(old.Value) ? default : old.Value;

@@ -142,7 +142,7 @@ public sealed partial class Rehearsal
         if (undo.Keep(slot, key.Span) is not { } old) return;
         changedBeforeFlush!.TryAdd(key, new ChangedKey(slot, SizeOf(old), ValueBytes: 0, Old: CountedSizeOf(slot, old)));
         growth -= SizeOf(old);
-        if (old.IsHead && CollectionHead.Parse(old.Value) is { IsCompact: false } head) growth -= head.Bytes;
+        if (old.IsHead && old.Head is { IsCompact: false } head) growth -= head.Bytes;
         table.Remove(slot, key.Span);
     }
 

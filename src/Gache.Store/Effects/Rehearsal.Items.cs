@@ -76,7 +76,7 @@ public sealed partial class Rehearsal
         // Items that enter or leave the list of --overflow are written anew. So they count for the memory at once.
         bool isSame = source.Span.SequenceEqual(target.Span);
         bool takesItems = isSame
-            || (removesSource && slot == from.Slot && Store.Cold.MayHold(source.Span) == Store.Cold.MayHold(target.Span));
+            || (removesSource && slot == from.Slot && Store.NeedsWholeValues(source.Span) == Store.NeedsWholeValues(target.Span));
         if (takesItems && !Planted.Is(PlantedFault.RenamedHeadDropped))
         {
             Close(source);
@@ -273,7 +273,7 @@ public sealed partial class Rehearsal
     /// <summary>Lets apply drop the items of a head. They stay in the table until then, so no command reuses their id.</summary>
     private void Drop(int slot, BlockRecord record)
     {
-        if (record.IsHead && !IsRefused) Drop(slot, CollectionHead.Parse(record.Value));
+        if (record.IsHead && !IsRefused) Drop(slot, record.Head);
     }
 
     private void Drop(int slot, in CollectionHead head)

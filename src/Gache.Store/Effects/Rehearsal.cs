@@ -4,6 +4,7 @@ using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Items;
 using Gache.Store.Memory;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 using Gache.Store.Time;
@@ -113,6 +114,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         ForgetChangedSlots();
         (followsTimeEntry, needsEntry, IndexedGrowthBytes, tally.BatchBytes) = (false, false, 0, 0);
         (table.IsRehearsing, reservedBytes, changes, HasMessages, Found) = (true, 0, 0, false, null);
+        Store.Pager.Clock.HoldsLeaves = !IsLong;
     }
 
     /// <summary>Keeps space in the entry for a receipt of this many bytes, until the next call.</summary>
@@ -236,7 +238,17 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <inheritdoc/>
     public override CommandEnd EndCommand(out bool hasChanged)
     {
-        CloseAll();
+        try
+        {
+            using PagerMode refusing = RefuseColdData();
+            CloseAll();
+        }
+        catch (ColdDataException cold)
+        {
+            Refuse(cold);
+            open.Clear();
+        }
+
         if (Verdict == CommandEnd.Done) WriteEffects();
         if (Verdict != CommandEnd.Done)
         {
@@ -282,7 +294,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         namedValues.Replace(receipts, table.Blocks);
         UndoTo(0, willBeApplied: true);
         (table.Capture, capture, table.Backups, backups) = (capture, null, backups, []);
-        table.IsRehearsing = false;
+        table.IsRehearsing = Store.Pager.Clock.HoldsLeaves = false;
         table.Removed.EndRehearsal();
         Invariant.Holds(table.RehearsedChecksum == 0, "a rehearsal has not taken all of its changes back");
         byte[][] entries = needsEntry || effects.Length > 0 || parts.Count > 0 ? EncodeEntries() : [];
@@ -355,7 +367,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!PackedValue.HasMagic(value)) return null;
         if (!TryFind(slot, key, out BlockRecord old) || old.IsHead) return null;
         bool isLarge = Math.Max(old.ValueLength, value.Length) > BlockRecord.InlineBytesMax;
-        return isLarge && Store.Cold.MayHold(key.Span) ? null : ValueSplice.Between(old.Value, value);
+        return isLarge && Store.NeedsWholeValues(key.Span) ? null : ValueSplice.Between(old.Value, value);
     }
 
     /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>

@@ -125,7 +125,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     }
 
     private static long BytesOf(BlockRecord record) =>
-        record.Length + record.OutsideBytes + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
+        record.Length + record.OutsideBytes + (record.IsHead ? record.Head.ItemBytes : 0);
 
     /// <summary>An application may list sixteen databases and use one. A lap through all would take sixteen times as long.</summary>
     private void FindEmptyPrefixes()

@@ -50,7 +50,7 @@ public ref struct ItemReader
         while (left > 0 && (ulong)(rank + step) < (ulong)collection.Items && !keys.IsRefused)
         {
             (rank, left) = (rank + step, left - 1);
-            if (version == table.Version && (uint)(index + step) < (uint)leafCount) index += step;
+            if (version == table.Layout && (uint)(index + step) < (uint)leafCount) index += step;
             else if (!TryEnterLeaf()) return true;
             BlockRecord next = record = leaf[index];
             if (next.Flags == 0) keys.Spend(WorkOfItem + next.Length);
@@ -70,7 +70,7 @@ public ref struct ItemReader
             return false;
         }
 
-        if (version == table.Version)
+        if (version == table.Layout)
         {
             cursor.Path.Set(0, cursor.Path.Leaf, index);
             if (step > 0) cursor.MoveNext();
@@ -79,7 +79,7 @@ public ref struct ItemReader
         else collection.Seek(ref cursor, rank);
 
         (leaf, leafCount, index) = (cursor.Path.Leaf.Records, cursor.Path.Leaf.Count, cursor.Path.IndexAt(0));
-        version = table.Version;
+        version = table.Layout;
         compactItem = default;
         return true;
     }

@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
-using Gache.Store.Overflow;
+using Gache.Store.Items;
+using Gache.Store.Paging;
 
 namespace Gache.Store.Memory;
 
@@ -12,10 +13,11 @@ internal readonly unsafe struct LargeBytes(nint address)
 {
     private const int HeadBytes = 32;
     private const int StubMark = -1; // in place of the offset in a slab
+    private const ushort BodyMark = ushort.MaxValue; // in place of the tree
 
     public nint Address { get; } = address;
 
-    private Head* At => (Head*)Address;
+    private Header* At => (Header*)Address;
 
     public int Length => At->Length;
 
@@ -36,14 +38,24 @@ internal readonly unsafe struct LargeBytes(nint address)
     public ColdValues Owner => Stub->Owner.Target;
 
     /// <summary>The value that has the bytes: this one, or that of a stub. It may have to be read from disk.</summary>
-    public LargeBytes Body => !IsStub ? this : Stub->Body != 0 && Stub->Expected == default ? new(Stub->Body) : Owner.Load(Stub);
+    public LargeBytes Body => IsStub ? Owner.BodyOf(Stub, isUse: true) : this;
 
-    /// <summary>The same for a value that is not cold, without the guess that a client reads its neighbours next.</summary>
-    public LargeBytes Resident => IsStub ? new(Stub->Body) : this;
+    /// <summary>The same for a reader that passes all values.</summary>
+    public LargeBytes PassedBody => IsStub ? Owner.BodyOf(Stub, isUse: false) : this;
 
-    /// <summary>The length as far as it counts against the store's limit.</summary>
-    public int CountedLength =>
-        IsStub && (Stub->State == StubState.New ? Owner.Listed.Contains(Tree, Key) : Stub->IsListed) ? StubBytes : Length;
+    /// <summary>The content of a value that is a head. It needs no read from disk, because only compact heads leave memory.</summary>
+    public CollectionHead Head =>
+        IsCold ? new(Stub->Kind, Id: 0, Stub->Count, Items: 0, Length) { IsCompact = true } : CollectionHead.Parse(PassedBody.Bytes);
+
+    /// <summary>True for the body of a stub. It has <see cref="StubOfBody"/> in place of a key.</summary>
+    public bool IsBody => At->Tree == BodyMark;
+
+    /// <summary>The stub of a body; null if only readers still have that.</summary>
+    public ValueStub* StubOfBody
+    {
+        get => *(ValueStub**)((byte*)Address + HeadBytes);
+        set => *(ValueStub**)((byte*)Address + HeadBytes) = value;
+    }
 
     /// <summary>The tree of the value's record.</summary>
     public int Tree => At->Tree;
@@ -68,7 +80,8 @@ internal readonly unsafe struct LargeBytes(nint address)
 
     public bool HasOneReference => References == 1;
 
-    private int StubBytes => sizeof(ValueStub) + HeadBytes + At->KeyLength;
+    /// <summary>The memory of a stub for this value, in bytes.</summary>
+    public int StubBytes => sizeof(ValueStub) + HeadBytes + At->KeyLength;
 
     /// <summary>Returns the memory that a value of this length needs without its key, in bytes.</summary>
     public static long SizeOf(int length) => HeadBytes + (long)length;
@@ -99,8 +112,11 @@ internal readonly unsafe struct LargeBytes(nint address)
     /// <summary>Allocates memory for the bytes of this stub. The caller has the only reference, and reads them into it.</summary>
     public LargeBytes AllocateBody(NativeLedger ledger)
     {
-        LargeBytes made = Allocate(Tree, Key, Length, ledger);
-        made.At->Checksum = Checksum;
+        int keyBytes = Math.Max(sizeof(nint), ValueHeap.LeastBytes - HeadBytes - Length);
+        LargeBytes made = ledger.Values.Allocate(HeadBytes + keyBytes + Length);
+        *made.At = *At with { References = 1, SlabOffset = made.SlabOffset, Tree = BodyMark, KeyLength = (ushort)keyBytes };
+        made.StubOfBody = Stub;
+        ledger.AddValue(made.Size);
         return made;
     }
 
@@ -134,7 +150,7 @@ internal readonly unsafe struct LargeBytes(nint address)
         At->References = 0;
     }
 
-    private struct Head
+    private struct Header
     {
         public UInt128 Checksum;
         public int References;

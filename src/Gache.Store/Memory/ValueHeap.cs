@@ -11,6 +11,9 @@ internal sealed unsafe class ValueHeap
     /// <summary>The largest place in a slab, in bytes. A larger value has a chunk of its own.</summary>
     public const int LargestInSlabBytes = 32 * 1024;
 
+    /// <summary>The smallest value with its head and key, in bytes.</summary>
+    public const int LeastBytes = (1 << SmallestLog2) + 1;
+
     private const int SmallestLog2 = 11; // every value needs more than 2 KiB
     private const int StepsLog2 = 4; // sixteen sizes for each doubling
     private const int ClassCount = 64; // from 2 to 32 KiB: one bit of `fragmented` each

@@ -3,7 +3,6 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Idempotency;
 using Gache.Store.Items;
-using Gache.Store.Overflow;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Moves;
@@ -24,20 +23,25 @@ internal static class MovedRecords
     private const int HeadFlag = 16;
 
     /// <summary>Appends a record. Returns false if the bytes would then exceed the limit. The first record always fits.</summary>
-    public static bool TryAppend(ByteWriter records, in MovedRecord record, int maxBytes) =>
-        TryAppend(records, record, record.Value.Length, maxBytes);
-
-    /// <summary>Appends a record of a table in the same way. A cold value only leaves a gap.</summary>
-    public static bool TryAppend(ByteWriter records, int tree, BlockRecord record, int maxBytes, ColdReads gaps)
+    public static bool TryAppend(ByteWriter records, in MovedRecord record, int maxBytes)
     {
-        int length = record.ValueLength;
-        if (!TryAppend(records, new MovedRecord(tree, record), length, maxBytes)) return false;
-        if (!record.IsCold) return true;
-        gaps.Add(record.Large, skipped: 0, records.Length, length);
-        records.GetSpan(length);
-        records.Advance(length);
+        int length = HeadBytes + (record.Due == 0 ? 0 : sizeof(ulong)) + record.Key.Length + record.Value.Length;
+        if (records.Length > 0 && records.Length + length > maxBytes) return false;
+        int flags = (record.IsRemoved ? RemovedFlag : 0) | (record.Due == 0 ? 0 : ExpiresFlag) | (record.IsHead ? HeadFlag : 0)
+            | (Trees.IsOfIdempotency(record.Tree) ? IdempotencyFlag : 0) | (Trees.IsOfItems(record.Tree) ? ItemFlag : 0);
+        records.WriteUInt16((ushort)record.Key.Length);
+        records.WriteByte((byte)flags);
+        records.WriteUInt64(record.Revision);
+        records.WriteUInt32((uint)record.Value.Length);
+        if (record.Due != 0) records.WriteUInt64(record.Due);
+        records.WriteBytes(record.Key);
+        records.WriteBytes(record.Value);
         return true;
     }
+
+    /// <summary>Appends a record of a table in the same way. A cold value is read only if it fits.</summary>
+    public static bool TryAppend(ByteWriter records, int tree, BlockRecord record, int maxBytes) =>
+        (records.Length == 0 || records.Length + record.ValueLength <= maxBytes) && TryAppend(records, new MovedRecord(tree, record), maxBytes);
 
     /// <summary>Reads the first record and removes it from <paramref name="records"/>.</summary>
     /// <returns>False if the bytes are not a valid record of this slot.</returns>
@@ -75,33 +79,17 @@ internal static class MovedRecords
             _ => false,
         };
     }
-
-    private static bool TryAppend(ByteWriter records, in MovedRecord record, int valueLength, int maxBytes)
-    {
-        int length = HeadBytes + (record.Due == 0 ? 0 : sizeof(ulong)) + record.Key.Length + valueLength;
-        if (records.Length > 0 && records.Length + length > maxBytes) return false;
-        int flags = (record.IsRemoved ? RemovedFlag : 0) | (record.Due == 0 ? 0 : ExpiresFlag) | (record.IsHead ? HeadFlag : 0)
-            | (Trees.IsOfIdempotency(record.Tree) ? IdempotencyFlag : 0) | (Trees.IsOfItems(record.Tree) ? ItemFlag : 0);
-        records.WriteUInt16((ushort)record.Key.Length);
-        records.WriteByte((byte)flags);
-        records.WriteUInt64(record.Revision);
-        records.WriteUInt32((uint)valueLength);
-        if (record.Due != 0) records.WriteUInt64(record.Due);
-        records.WriteBytes(record.Key);
-        records.WriteBytes(record.Value);
-        return true;
-    }
 }
 
 /// <summary>One record of a moving slot.</summary>
 internal readonly ref struct MovedRecord(int tree, ReadOnlySpan<byte> key)
 {
-    /// <summary>Describes a record of a table. A cold value is left out.</summary>
+    /// <summary>Describes a record of a table.</summary>
     public MovedRecord(int tree, BlockRecord record)
         : this(tree, record.Key)
     {
         (Revision, Due, IsHead) = (record.Revision, record.Due, record.IsHead);
-        Value = record.ResidentValue;
+        Value = record.PassedValue;
     }
 
     public int Tree { get; } = tree;

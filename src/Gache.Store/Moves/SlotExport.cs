@@ -1,6 +1,5 @@
 using Gache.Primitives;
 using Gache.Store.Blocks;
-using Gache.Store.Overflow;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Moves;
@@ -52,34 +51,23 @@ public sealed class SlotExport : IDisposable
 
     private bool IsWalked => tree >= Trees.Count;
 
-    /// <summary>Returns the next records as <see cref="Next(int, ColdReads)"/> does, and waits for their cold values.</summary>
-    public byte[] Next(int maxBytes)
-    {
-        using var gaps = new ColdReads();
-        byte[] records = Next(maxBytes, gaps);
-        gaps.Fill(records);
-        return records;
-    }
-
     /// <summary>Returns the next records, with at most about half a millisecond of work.</summary>
     /// <param name="maxBytes">The maximum length of the result, in bytes. A single record may exceed it.</param>
-    /// <param name="gaps">Gets the values that are only on disk. Fill them before the records are used.</param>
     /// <returns>Encoded records, or empty if there are none now.</returns>
-    public byte[] Next(int maxBytes, ColdReads gaps)
+    public byte[] Next(int maxBytes)
     {
-        ArgumentNullException.ThrowIfNull(gaps);
         var records = new ByteWriter(4_096);
-        Write(records, maxBytes, gaps);
+        Write(records, maxBytes);
         return records.Written.ToArray();
     }
 
-    private void Write(ByteWriter records, int maxBytes, ColdReads gaps)
+    private void Write(ByteWriter records, int maxBytes)
     {
         if (HasFailed) return;
         int left = RecordsASlice;
         while (!IsWalked && changed.Count < ManyKeys && changedBytes < ManyBytes)
         {
-            if (!Walk(records, maxBytes, gaps, ref left)) return;
+            if (!Walk(records, maxBytes, ref left)) return;
             last = [];
             tree += Slot.Count;
         }
@@ -90,7 +78,7 @@ public sealed class SlotExport : IDisposable
             int keptTree = (kept[0] * Slot.Count) + SlotNumber;
             ReadOnlySpan<byte> key = kept.AsSpan(1);
             bool fits = table.Blocks.TryFind(keptTree, key, out BlockRecord present)
-                ? MovedRecords.TryAppend(records, keptTree, present, maxBytes, gaps)
+                ? MovedRecords.TryAppend(records, keptTree, present, maxBytes)
                 : MovedRecords.TryAppend(records, new MovedRecord(keptTree, key) { IsRemoved = true }, maxBytes);
             if (!fits) break;
             changed.Remove(order.Dequeue());
@@ -99,7 +87,7 @@ public sealed class SlotExport : IDisposable
     }
 
     /// <summary>Continues in the current tree. Returns true at its end.</summary>
-    private bool Walk(ByteWriter records, int maxBytes, ColdReads gaps, ref int left)
+    private bool Walk(ByteWriter records, int maxBytes, ref int left)
     {
         if (table.Blocks.IsEmpty(tree)) return true;
         var cursor = default(BlockCursor);
@@ -108,7 +96,7 @@ public sealed class SlotExport : IDisposable
         bool isAny = false;
         for (; !cursor.IsAtEnd && left-- > 0; cursor.MoveNext())
         {
-            if (!MovedRecords.TryAppend(records, tree, cursor.Record, maxBytes, gaps)) break;
+            if (!MovedRecords.TryAppend(records, tree, cursor.Record, maxBytes)) break;
             record = cursor.Record;
             isAny = true;
         }

@@ -34,7 +34,7 @@ internal sealed class ApplicationBytes(DueFields dueFields)
         Add(application, sign * KeyMemory.OfRecord(record));
         if (!record.HasExpiringFields) return;
 
-        (int Tree, ulong Id) place = (Trees.ItemsOf(slot), CollectionHead.Parse(record.Value).Id);
+        (int Tree, ulong Id) place = (Trees.ItemsOf(slot), record.Head.Id);
         ref ExpiringHash hash = ref CollectionsMarshal.GetValueRefOrAddDefault(hashes, place, out bool isKnown);
         if (!isKnown) hash.Bytes = dueFields.CountBytes(place.Tree, place.Id); // only the fields that came just before this head
         (hash.Application, hash.Heads) = (application, hash.Heads + sign);

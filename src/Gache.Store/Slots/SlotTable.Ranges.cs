@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Items;
+using Gache.Store.Paging;
 using Gache.Store.Snapshots;
 
 namespace Gache.Store.Slots;
@@ -53,6 +54,7 @@ internal sealed unsafe partial class SlotTable
     [SkipLocalsInit]
     public void InsertRange(Block items)
     {
+        using PagerMode waiting = ledger.Pager.Wait(); // the undo log counts on these items already
         int tree = items.Slot;
         BlockRecords records = items.Records;
         if (!Blocks.TryInsertRange(items))

@@ -30,7 +30,4 @@ internal static class ChunkFormat
     public const int RevisionOffset = KeyLengthOffset + sizeof(ushort);
     public const int ValueLengthOffset = RevisionOffset + sizeof(ulong);
     public const int RecordHeadBytes = ValueLengthOffset + sizeof(uint);
-
-    /// <summary>Returns the offset of a cold value that begins at a position of a chunk. It continues only behind a full chunk.</summary>
-    public static long OffsetOf(uint chunk, int position) => ((long)chunk * SnapshotCapture.RecordBytesOfChunk) + position - HeadBytes;
 }

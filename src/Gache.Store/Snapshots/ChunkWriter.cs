@@ -15,30 +15,22 @@ internal ref struct ChunkWriter(Span<byte> chunk)
 
     public readonly bool IsEmpty => position == ChunkFormat.HeadBytes;
 
-    /// <summary>The number of bytes so far.</summary>
-    public readonly int Position => position;
-
-    /// <summary>Writes the checksum of a whole chunk.</summary>
-    public static void Seal(Span<byte> chunk) =>
-        BinaryPrimitives.WriteUInt32LittleEndian(chunk, Crc32C.Compute(chunk[ChunkFormat.ChecksumBytes..]));
-
-    /// <summary>Continues the value that did not fit into the previous chunk. A stub only leaves a gap.</summary>
+    /// <summary>Continues the value that did not fit into the previous chunk.</summary>
     /// <returns>The number of bytes that fitted.</returns>
     public int Continue(LargeBytes value, int written)
     {
-        continued = value.IsStub ? Skip(value.Length - written) : WriteAsMuchAsFits(value.Bytes[written..]);
+        continued = WriteAsMuchAsFits(value.Bytes[written..]);
         return continued;
     }
 
     /// <summary>Writes a record and returns true if it fits. If a value is large, only the part that fits is written.</summary>
-    /// <remarks>A cold value only leaves a gap.</remarks>
     /// <param name="slot">The record's tree.</param>
     /// <param name="record">The record.</param>
     /// <param name="written">The number of bytes of the value that were written.</param>
     public bool TryAppend(int slot, BlockRecord record, out int written)
     {
         ReadOnlySpan<byte> key = record.Key;
-        ReadOnlySpan<byte> value = record.ResidentValue;
+        ReadOnlySpan<byte> value = record.IsLarge ? default : record.Tail;
         written = 0;
         ulong due = record.Due;
         int needed = ChunkFormat.RecordHeadBytes + (due == 0 ? 0 : sizeof(ulong)) + key.Length + (record.IsLarge ? 0 : value.Length);
@@ -60,7 +52,7 @@ internal ref struct ChunkWriter(Span<byte> chunk)
 
         key.CopyTo(chunk[position..]);
         position += key.Length;
-        written = record.IsCold ? Skip(record.ValueLength) : WriteAsMuchAsFits(value);
+        written = WriteAsMuchAsFits(record.PassedValue);
         records++;
         return true;
     }
@@ -72,20 +64,14 @@ internal ref struct ChunkWriter(Span<byte> chunk)
         BinaryPrimitives.WriteUInt32LittleEndian(chunk[ChunkFormat.NumberOffset..], number);
         BinaryPrimitives.WriteUInt32LittleEndian(chunk[ChunkFormat.ContinuedOffset..], (uint)continued);
         BinaryPrimitives.WriteUInt32LittleEndian(chunk[ChunkFormat.RecordsOffset..], (uint)records);
-        Seal(chunk[..position]);
+        BinaryPrimitives.WriteUInt32LittleEndian(chunk, Crc32C.Compute(chunk[ChunkFormat.ChecksumBytes..position]));
         return position;
     }
 
     private int WriteAsMuchAsFits(ReadOnlySpan<byte> bytes)
     {
-        int fitting = Skip(bytes.Length);
-        bytes[..fitting].CopyTo(chunk[(position - fitting)..]);
-        return fitting;
-    }
-
-    private int Skip(int bytes)
-    {
-        int fitting = Math.Min(bytes, chunk.Length - position);
+        int fitting = Math.Min(bytes.Length, chunk.Length - position);
+        bytes[..fitting].CopyTo(chunk[position..]);
         position += fitting;
         return fitting;
     }

@@ -15,12 +15,12 @@ internal sealed class Preimages(NativeLedger ledger)
     private const int RecordOverheadBytes = 16;
 
     private long largeValues;
-    private long largeBytes; // it may drift if the list of --overflow changes meanwhile
+    private long largeBytes;
     private long keptWeight; // of the old records
     private long copiedWeight; // of the records that have taken their places in the store
 
     /// <summary>The old records.</summary>
-    public BlockForest Records { get; } = new(ledger);
+    public BlockForest Records { get; } = new(ledger, isPaged: true);
 
     /// <summary>The size of the kept records, in bytes. It includes large values that perhaps only the snapshot still needs.</summary>
     public long Bytes => Records.UsedBytes + Math.Max(0, largeBytes);
@@ -34,7 +34,7 @@ internal sealed class Preimages(NativeLedger ledger)
 
     /// <inheritdoc cref="WeightOf(in RecordDraft)"/>
     public static long WeightOf(BlockRecord record) =>
-        WeightOf(record.Key, record.IsLarge ? record.Large.CountedLength : record.Tail.Length);
+        WeightOf(record.Key, record.IsLarge ? record.Large.Length : record.Tail.Length);
 
     /// <summary>Keeps the record at <paramref name="present"/>, unless an old record of the key is already kept.</summary>
     /// <param name="slot">The tree of the record.</param>
@@ -106,8 +106,7 @@ internal sealed class Preimages(NativeLedger ledger)
 
     private static long WeightOf(ReadOnlySpan<byte> key, int valueBytes) => (long)RecordOverheadBytes + key.Length + valueBytes;
 
-    private static long OutsideBytesOf(BlockRecord large) =>
-        LargeBytes.SizeOf(large.OutsideBytes - large.Large.Length + large.Large.CountedLength);
+    private static long OutsideBytesOf(BlockRecord large) => LargeBytes.SizeOf(large.OutsideBytes);
 
     private static int LargeBytesOf(in RecordDraft draft) => new LargeBytes(MemoryMarshal.Read<nint>(draft.Tail)).Length;
 }

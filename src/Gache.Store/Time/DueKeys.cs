@@ -6,11 +6,10 @@ using Gache.Store.Slots;
 
 namespace Gache.Store.Time;
 
-/// <summary>The keys of each slot that expire, the earliest first: for each slot a tree of (time, key). It needs no memory before the first key expires.</summary>
+/// <summary>Finds the key of a slot that expires first, in the order of (time, key). That order is a format (P5).</summary>
 /// <remarks>
-/// It is derived from the records, and has the keys in the order of the applied state.
-/// The times are those of the slot, so they stay valid when the slot moves.
-/// Longer keys are only counted here, and found through the <see cref="FirstDues"/> of their own tree. Both kinds come in one order (P5).
+/// It is derived from the records. The times are those of the slot, so they stay valid when the slot moves. Keys are only counted here,
+/// and found through the <see cref="FirstDues"/> of their own tree. Hashes with expiring fields have a tree of (time, key) for each slot.
 /// </remarks>
 internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
 {
@@ -27,7 +26,10 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
     /// <summary>The memory that the trees use, in bytes.</summary>
     public long UsedBytes => trees?.UsedBytes ?? 0;
 
-    /// <summary>The trees, for reading ahead; null until a short key has an expiry time.</summary>
+    /// <summary>The <see cref="KeyMemory.OfOrder"/> of all keys that expire.</summary>
+    public long OrderBytes { get; private set; }
+
+    /// <summary>The trees of hashes; null until a field has an expiry time.</summary>
     public BlockForest? Blocks => trees;
 
     /// <summary>Returns the number that stands for a slot's hashes, by their first fields that expire. Use it like a slot.</summary>
@@ -47,18 +49,9 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
     /// <returns>False if no key of the slot expires.</returns>
     public bool TryFirst(int slot, DueKind kind, out ulong due, Span<byte> buffer, out Span<byte> key)
     {
-        bool isFound = TryFirst(slot, kind, out BlockRecord first);
-        due = isFound ? DueOf(first) : 0;
-        ReadOnlySpan<byte> least = isFound ? first.Key[sizeof(ulong)..] : default;
-        ulong covered = records.FirstDuesOf(slot).Get(kind);
-        if (covered != 0 && (!isFound || covered <= due))
-        {
-            ReadOnlySpan<byte> other = records.FirstKeyDueAt(slot, covered);
-            if (covered != due || other.SequenceCompareTo(least) < 0) least = other;
-            due = covered;
-        }
-
-        key = LongKeys.Copy(least, buffer);
+        bool isOfHash = TryFirst(slot, kind, out BlockRecord first);
+        due = isOfHash ? DueOf(first) : records.FirstDuesOf(slot).Get(kind);
+        key = LongKeys.Copy(isOfHash ? first.Key[sizeof(ulong)..] : due == 0 ? default : records.FirstKeyDueAt(slot, due), buffer);
         return due != 0;
     }
 
@@ -68,15 +61,10 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
     /// <summary>Returns the time at which the first key of a slot expires, or null if none does.</summary>
     /// <param name="slot">The slot.</param>
     /// <param name="kind">Only keys with this kind of expiry count.</param>
-    public ulong? FirstDueOf(int slot, DueKind kind)
-    {
-        ulong covered = records.FirstDuesOf(slot).Get(kind);
-        if (!TryFirst(slot, kind, out BlockRecord first)) return covered == 0 ? null : covered;
-        ulong copied = DueOf(first);
-        return covered == 0 ? copied : Math.Min(covered, copied);
-    }
+    public ulong? FirstDueOf(int slot, DueKind kind) =>
+        TryFirst(slot, kind, out BlockRecord first) ? DueOf(first) : records.FirstDuesOf(slot).Get(kind) is not 0 and var due ? due : null;
 
-    /// <summary>Returns true if a key whose time has come meets a condition. It leaves out the long keys, which are only counted.</summary>
+    /// <summary>Returns true if a hash of <see cref="HashesOf"/> a slot has a field whose time has come, and meets a condition.</summary>
     public bool IsAnyDue(int slot, PassedTime now, Func<ReadOnlySpan<byte>, bool> condition)
     {
         if (trees is null || trees.IsEmpty(slot)) return false;
@@ -94,22 +82,17 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
         return false;
     }
 
+    /// <summary>Adds the first expiry of a hash's fields to <see cref="HashesOf"/> its slot.</summary>
     [SkipLocalsInit]
     public void Add(int slot, ulong due, ReadOnlySpan<byte> key)
     {
         Version++;
-        if (FirstDues.Cover(slot, key.Length))
-        {
-            Count(slot, due, 1);
-            return;
-        }
-
         trees ??= new BlockForest(ledger);
         Span<byte> named = stackalloc byte[BlockForest.MaxKeyBytes];
         named = Name(named, due, key);
         Unsafe.SkipInit(out BlockPath path);
         trees.Seek(slot, named, ref path);
-        if (!path.IsFound) Count(slot, due, 1);
+        if (!path.IsFound) counts[(int)DueKinds.Of(due)]++;
         if (!path.IsFound) trees.Put(ref path, new RecordDraft(named, 0, 0, default));
         trees.Settle();
     }
@@ -118,17 +101,11 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
     public void Remove(int slot, ulong due, ReadOnlySpan<byte> key)
     {
         Version++;
-        if (FirstDues.Cover(slot, key.Length))
-        {
-            Count(slot, due, -1);
-            return;
-        }
-
         Span<byte> named = stackalloc byte[BlockForest.MaxKeyBytes];
         named = Name(named, due, key);
         Unsafe.SkipInit(out BlockPath path);
         trees!.Seek(slot, named, ref path);
-        if (path.IsFound) Count(slot, due, -1);
+        if (path.IsFound) counts[(int)DueKinds.Of(due)]--;
         if (path.IsFound) trees.Remove(ref path);
         trees.Settle();
     }
@@ -136,23 +113,23 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
     public void Clear()
     {
         trees?.Clear();
-        (trees, keysBySlot, KeyCount) = (null, null, 0);
+        (trees, keysBySlot, KeyCount, OrderBytes) = (null, null, 0, 0);
         Array.Clear(counts);
     }
 
-    /// <summary>Changes only the counts. A rehearsal needs no order of its keys, because only apply deletes expired ones.</summary>
-    public void Count(int slot, ulong due, int change)
+    /// <summary>Counts a key that gets (1) or loses (-1) an expiry. Only apply deletes keys, so a rehearsal needs no new schedule.</summary>
+    public void Count(int slot, ulong due, int keyBytes, int change, bool isRehearsed)
     {
+        if (!isRehearsed) Version++;
         counts[(int)DueKinds.Of(due)] += change;
-        if (!Trees.IsOfKeys(slot)) return;
-        KeyCount += change;
+        (KeyCount, OrderBytes) = (KeyCount + change, OrderBytes + (change * KeyMemory.OfOrder(keyBytes)));
         (keysBySlot ??= new int[Slot.Count])[slot] += change;
     }
 
     private bool TryFirst(int slot, DueKind kind, out BlockRecord first)
     {
         first = default;
-        if (trees is null) return false;
+        if (trees is null || Trees.IsOfKeys(slot)) return false;
         if (counts[(int)kind] == 0 || !trees.TryFirst(slot, out first)) return false;
         if (DueOf(first) < kind.Origin())
         {

@@ -70,7 +70,7 @@ internal sealed class CostTally(KeyValueStore store)
     /// <summary>Returns the size of a stored key.</summary>
     public KeySize SizeOf(BlockRecord record)
     {
-        CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
+        CollectionHead? head = record.IsHead ? record.Head : null;
         CollectionSize items = head?.Size ?? new StoredBytes(record).Size(out _);
         KeySize size = SizeOf(record.Key, items.Kind, record.ValueLength, record.Expires);
         return size with

@@ -2,7 +2,7 @@ using Gache.Commands.Indexes;
 using Gache.Commands.Scripts.Functions;
 using Gache.Node.Access;
 using Gache.Rdb;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Search;
 using Gache.Store;
 using Gache.Store.Backups;
@@ -41,9 +41,8 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
     public static IEnumerable<(KeyValueStore Store, int Slot)> LoadSlots(
         BackupReader backup, int[] copiesLeft, ScratchSpace scratch, BackupAge? age = null)
     {
-        using var values = new ScratchFile(scratch);
         using var store = new KeyValueStore();
-        store.Cold.SpillTo(values, scratch.MemoryBytes);
+        scratch.Attach(store);
         var loader = new BackupLoader(store, SlotSet.All, backup.Begun) { Age = age };
         (SlotSet loaded, long removedAt) = (new SlotSet(), 0);
         for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)

@@ -50,7 +50,7 @@ internal sealed class SlotKeys
                 // A single value is copied in pieces, so it must stay in memory until its end.
                 if (hasItems) value = value with { Items = Trimming(value.Items) };
                 yield return (new RdbKey(number, name, DumpedValue.DateOf(expiry, Context.Keys.Date), value), expiry.Kind);
-                store.TrimColdValues();
+                store.Trim(waits: true);
             }
         }
 
@@ -63,7 +63,7 @@ internal sealed class SlotKeys
         foreach (T item in items)
         {
             yield return item;
-            store.TrimColdValues();
+            store.Trim(waits: true);
         }
     }
 

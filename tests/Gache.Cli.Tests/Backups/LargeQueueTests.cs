@@ -6,7 +6,7 @@ using Gache.Lifecycle.Recovery;
 using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Rdb;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
@@ -124,7 +124,7 @@ public sealed class LargeQueueTests : IDisposable
 
     private static byte[] JobOf(int number) => Encoding.ASCII.GetBytes(number.ToString($"D{JobBytes}", CultureInfo.InvariantCulture));
 
-    private static long ResidentBytesOf(KeyValueStore store) => store.DataBytes - store.Cold.Bytes;
+    private static long ResidentBytesOf(KeyValueStore store) => store.DataBytes - store.ColdBytes;
 
     private static Task<BackupReader> OpenAsync() => BackupReader.OpenAsync(new MemoryStream(Backup), Cancel);
 

@@ -136,7 +136,7 @@ public sealed class BacklogDiskTests : IDisposable
             Past = ShortPast,
             Settings = settings,
         });
-        room.Until("the log has the list", () => room.Seats.TrueForAll(static seat => seat.Store.Cold.Keys is not null));
+        room.Until("the log has the list", () => room.Seats.TrueForAll(static seat => Gache.Store.Settings.ClusterOption.OverflowIn(seat.Store.Settings.Cluster) is not null));
     }
 
     private Refusal? Write(byte[] command) => room.Answered(room.Leader.Replica.WriteAsync(command).AsTask()).Refusal;

@@ -60,7 +60,7 @@ public sealed class BacklogTests
         follower.FreeDiskBytes = static () => 600_000;
 
         Assert.Equal(Refusal.BacklogDiskFull, Fill(room));
-        Assert.InRange(room.Leader.Store.ContentBytes, 200_000, 450_000);
+        Assert.InRange(room.Leader.Store.DataBytes, 200_000, 450_000);
         room.Write("session", 6_000);
     }
 

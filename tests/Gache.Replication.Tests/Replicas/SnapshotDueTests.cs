@@ -200,13 +200,13 @@ public sealed class SnapshotDueTests
         using Room room = Room.OfVoters(1);
         Seat leader = room.Leader;
         room.WriteUntilSnapshotAt(leader, 0);
-        long free = 2 * leader.Store.ContentBytes;
+        long free = 2 * leader.Store.DataBytes;
         leader.FreeDiskBytes = () => free;
         room.Tick(100);
         Assert.Null(Put(room).Refusal);
 
         Restart(room, leader, TakesNone);
-        for (int n = 0; n < 100 && leader.Store.ContentBytes <= free; n++) room.Write($"more{n}", ValueBytes);
+        for (int n = 0; n < 100 && leader.Store.DataBytes <= free; n++) room.Write($"more{n}", ValueBytes);
         room.Tick(100);
 
         Assert.Equal(RefusalCode.DiskFull, Put(room).Refusal?.Code);
@@ -329,7 +329,7 @@ public sealed class SnapshotDueTests
         for (int n = 0; n < 1_400; n++) room.Write($"k{n}", ValueBytes);
         room.Tick(500);
         Assert.NotEqual(0ul, leader.Core.SnapshotIndex);
-        long free = Reserved + (leader.Store.ContentBytes / 10 * 8);
+        long free = Reserved + (leader.Store.DataBytes / 10 * 8);
         leader.FreeDiskBytes = () => free;
         room.Tick(200);
         for (int n = 0; n < 560; n++) Assert.Null(room.Answered(Delete(room, $"k{n}")).Refusal);

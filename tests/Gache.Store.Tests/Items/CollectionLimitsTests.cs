@@ -22,24 +22,24 @@ public sealed class CollectionLimitsTests : IDisposable
         Assert.Equal(CommandEnd.NoSpace, RunFull(keys => Open(keys, Queue).Append(1), usedReserve: 0));
         Assert.Equal(CommandEnd.NoSpace, RunFull(keys => keys.Copy(Queue, Taken, Expiry.Never, removesSource: false), usedReserve: 0));
         for (int i = 0; i < 20; i++) Assert.Equal(CommandEnd.Done, RunFull(keys => Open(keys, Queue).RemoveRange(0, 1), usedReserve: 1));
-        Assert.Equal(0, store.ContentBytes);
+        Assert.Equal(0, store.DataBytes);
     }
 
     [Fact]
     public void A_refused_command_leaves_no_block_that_it_has_enlarged()
     {
-        long before = store.ContentBytes;
+        long before = store.DataBytes;
         Assert.Equal(CommandEnd.NoSpace, RunFull(keys => Open(keys, Queue).Append(1, valueBytes: 2_000), usedReserve: 1));
-        Assert.InRange(store.ContentBytes, before, before + 128);
+        Assert.InRange(store.DataBytes, before, before + 128);
     }
 
     [Fact]
     public void Blocks_that_keep_their_size_in_a_rehearsal_shrink_when_its_entry_is_applied()
     {
-        long before = store.ContentBytes;
+        long before = store.DataBytes;
         store.Run(Queue, keys => Open(keys, Queue).Append(1_000, valueBytes: 100));
         store.Run(Queue, keys => Open(keys, Queue).RemoveRange(20, 1_000));
-        Assert.InRange(store.ContentBytes, before, before + 128);
+        Assert.InRange(store.DataBytes, before, before + 128);
     }
 
     [Fact]

@@ -57,7 +57,7 @@ public sealed class CollectionsAgainstModelTests : IDisposable
         twins.Restart();
         foreach (string name in Names) Store.Delete(Bytes(name));
         Store.CatchUp();
-        Assert.Equal((0, 0, UInt128.Zero), (Store.ContentBytes, Store.ExpiringKeyCount, Store.Table.Checksum));
+        Assert.Equal((0, 0, UInt128.Zero), (Store.DataBytes, Store.ExpiringKeyCount, Store.Table.Checksum));
     }
 
     private void Rehearse(Random dice, CollectionModel model, Rehearsal keys, Moment now)

@@ -63,7 +63,7 @@ public sealed class CopiedCollectionsTests : IDisposable
         Assert.InRange(move.Target.CatchUp(), 2, 3);
         Assert.Equal((100, 101), (move.Target.ItemsOf(Key(3)), move.Target.RecordCountOf(Number)));
         Assert.True(Release(Source, 2, most: 10_000));
-        Assert.Equal(0, Source.ContentBytes);
+        Assert.Equal(0, Source.DataBytes);
     }
 
     /// <summary>A recovered shard may have only the first part of an import, and no source for the rest.</summary>

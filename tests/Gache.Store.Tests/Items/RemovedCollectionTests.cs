@@ -32,7 +32,7 @@ public sealed class RemovedCollectionTests : IDisposable
         Assert.InRange(store.RecordChanges - changes, 1, 20);
         Assert.Equal((0, true), (store.KeyCount, store.IsBehind));
         Assert.InRange(store.CatchUp(), Many / 1_100, Many / 1_000);
-        Assert.Equal((0, 0, ulong.MaxValue), (Records, store.ContentBytes, store.NextDueMilliseconds));
+        Assert.Equal((0, 0, ulong.MaxValue), (Records, store.DataBytes, store.NextDueMilliseconds));
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class RemovedCollectionTests : IDisposable
     {
         store.Fill(A, KeyValueStore.DroppedAtOnce, valueBytes: 5_000);
         store.Delete(A);
-        Assert.Equal((0, 0, false), (Records, store.ContentBytes, store.IsBehind));
+        Assert.Equal((0, 0, false), (Records, store.DataBytes, store.IsBehind));
     }
 
     [Fact]

@@ -75,7 +75,7 @@ public sealed class LargeValueTests
                 store.Set(written[^1].Key, StoreDriver.Value(length, number));
             }
 
-            Assert.InRange(store.NativeBytes, store.ContentBytes, (Full * 9 / 8) + (6 << 20));
+            Assert.InRange(store.NativeBytes, store.DataBytes, (Full * 9 / 8) + (6 << 20));
             foreach ((byte[] Key, int Length, int Seed) one in written)
             {
                 if (random.Next(8) == 0) kept.Add(one);

@@ -8,7 +8,7 @@ using Gache.Node.Access;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Replication.Archives;
-using Gache.Replication.Overflow;
+using Gache.Replication.Paging;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Cluster;

@@ -9,7 +9,6 @@ using Gache.Replication.Reads;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Store.Backups;
-using Gache.Store.Overflow;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
@@ -50,7 +49,7 @@ internal sealed class BackupTransfer
         this.slots = slots;
         ReplicaStatus status = shard.Status;
         copier = new SlotCopier(slots, status.Shard, Math.Min(status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax));
-        backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow()) { DefersColdValues = true };
+        backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow());
 
         // The tools always send a query, and take the settings from the header. A plain download has only the body.
         if (context.Request.QueryString.HasValue) return;
@@ -96,11 +95,7 @@ internal sealed class BackupTransfer
 
             context.Abort();
         }
-        catch (ColdValueException failure) when (!context.Response.HasStarted)
-        {
-            await ProblemAnswer.SendAsync(context, ProblemTable.NotServing, failure.Message).ConfigureAwait(false);
-        }
-        catch (IOException failure) when (failure is FileFailedException or ColdValueException)
+        catch (FileFailedException)
         {
             context.Abort(); // the client asks another member, and the next write to the log reports the disk
         }
@@ -118,17 +113,9 @@ internal sealed class BackupTransfer
     /// <summary>Copies the next page. Returns false if it ended the answer instead.</summary>
     private async Task<bool> CopyPageAsync()
     {
-        bool isFirst = !context.Response.HasStarted;
-        ColdValueException? unreadable = null;
-        Inspected<(CopyState State, ulong Revision)> page = await shard.InspectOwnAsync(permit, (store, now) =>
-        {
-            // An answer that is cut off cannot say why. Its client asks again, and gets the reason now.
-            if (isFirst) unreadable = store.RetryFailedValue(slots);
-            return (unreadable is null ? copier.CopyNext(store, now, backup) : CopyState.Failed, store.Revision);
-        }).ConfigureAwait(false);
+        Inspected<(CopyState State, ulong Revision)> page =
+            await shard.InspectOwnAsync(permit, (store, now) => (copier.CopyNext(store, now, backup), store.Revision)).ConfigureAwait(false);
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the thread that ran the step has other work
-        if (unreadable is not null) throw unreadable;
-        backup.ReadColdValues();
         if (page.Refusal is { } refusal && !context.Response.HasStarted)
         {
             await RefusalAnswer.SendAsync(context, refusal).ConfigureAwait(false);

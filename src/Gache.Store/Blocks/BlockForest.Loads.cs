@@ -1,0 +1,171 @@
+using Gache.Store.Paging;
+using Gache.Store.Slots;
+using Gache.Store.Time;
+
+namespace Gache.Store.Blocks;
+
+/// <summary>Begins the reads that later searches need. Nothing here waits for the disk, and no block moves.</summary>
+internal sealed unsafe partial class BlockForest
+{
+    /// <summary>Looks at a record whose time has come. Returns false to end the search.</summary>
+    public delegate bool DueVisitor(int slot, BlockRecord record, ref Loads loads);
+
+    /// <summary>Finds a record, if it is in memory.</summary>
+    /// <param name="tree">Its tree.</param>
+    /// <param name="key">Its key.</param>
+    /// <param name="leaf">Its leaf, which may be partial.</param>
+    /// <returns>Its number in that leaf, or -1.</returns>
+    public int FindResident(int tree, ReadOnlySpan<byte> key, out Block leaf)
+    {
+        nint link = LinkTo(tree, key, out _);
+        leaf = LeafLink.IsCold(link) ? default : LeafLink.BlockOf(link);
+        return leaf.IsNone ? -1 : BlockSearch.Find(leaf, key, Fingerprint(key));
+    }
+
+    /// <summary>Loads what the read or the change of a key needs. Returns its record, if that exists and is in memory now.</summary>
+    /// <param name="tree">The tree.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="loads">Takes the read.</param>
+    /// <param name="addedBytes">For a change, the most bytes that it adds to the value; <see cref="int.MaxValue"/> for a removal.</param>
+    /// <param name="replaces">True if those bytes replace the value.</param>
+    public BlockRecord? Load(int tree, ReadOnlySpan<byte> key, ref Loads loads, int? addedBytes = null, bool replaces = false)
+    {
+        ref nint link = ref LinkTo(tree, key, out (Block Inner, int Child) above);
+        if (link == 0) return null;
+        if (!LeafLink.IsWhole(link) && !Suffices(link, key))
+        {
+            if (!above.Inner.IsNone) ReadNeighbors(above.Inner, above.Child, StepAt(above.Inner, above.Child));
+            if (!TryOpen(ref link, ref loads)) return null;
+        }
+
+        Block leaf = LeafLink.BlockOf(link);
+        int found = BlockSearch.Find(leaf, key, Fingerprint(key));
+        if (found < 0 && addedBytes is not null && Trees.IsOfItems(tree)) leaf.Use();
+        return found < 0 ? null : leaf.Use(found)[found];
+
+        bool Suffices(nint part, ReadOnlySpan<byte> wanted)
+        {
+            if (addedBytes == int.MaxValue || !IsPartialWith(part, wanted)) return false;
+            if (addedBytes is not { } bytes) return true;
+            Block partial = LeafLink.BlockOf(part);
+            BlockRecord record = partial[BlockSearch.Find(partial, wanted, Fingerprint(wanted))];
+            FirstDues first = above.Inner.IsNone ? FirstDuesOf(tree) : above.Inner[above.Child].DuesBelow;
+            return TakesPut(partial, record, first, replaces ? bytes : bytes + record.ValueLength, due: ulong.MaxValue);
+        }
+    }
+
+    /// <summary>Loads the leaves of some items, from a key on.</summary>
+    public void LoadItems(int tree, ReadOnlySpan<byte> key, long count, ref Loads loads)
+    {
+        var span = new LeafSpan { Records = count, Bytes = pager.Sizes.ReadBytes / 2 };
+        if (roots[tree] != 0) LoadSpan(ref roots[tree], default, 0, key, ref span, ref loads);
+        loads.IsIncomplete |= span.Bytes <= 0;
+    }
+
+    /// <summary>Loads the records of a tree from a key on. Returns the bytes that are left for the next tree.</summary>
+    /// <param name="tree">The tree.</param>
+    /// <param name="key">The first key.</param>
+    /// <param name="bytes">The length of the records to load.</param>
+    /// <param name="withValues">True to load large values, too, as far as their leaves are in memory.</param>
+    /// <param name="loads">Takes the reads.</param>
+    public long LoadFrom(int tree, ReadOnlySpan<byte> key, long bytes, bool withValues, ref Loads loads)
+    {
+        var span = new LeafSpan { Records = long.MaxValue, Bytes = bytes, HasValues = withValues && pager.Values.Exist };
+        if (roots[tree] != 0) LoadSpan(ref roots[tree], default, 0, key, ref span, ref loads);
+        return span.Bytes;
+    }
+
+    /// <summary>Passes the keys of a slot whose time has come, and loads their leaves.</summary>
+    /// <param name="slot">The slot.</param>
+    /// <param name="now">The time.</param>
+    /// <param name="left">The most keys. A leaf that is not in memory yet counts as one.</param>
+    /// <param name="visit">Gets each key that is in memory.</param>
+    /// <param name="loads">Takes the reads.</param>
+    /// <returns>False if the visitor has ended the search.</returns>
+    public bool VisitDue(int slot, PassedTime now, ref int left, DueVisitor visit, ref Loads loads) =>
+        !FirstDuesOf(slot).IsAnyOver(now) || VisitDue(ref roots[slot], now, ref left, visit, ref loads);
+
+    /// <summary>Returns true if a link leads to a whole block now. Otherwise that is being read.</summary>
+    private bool TryOpen(ref nint link, ref Loads loads)
+    {
+        if (LeafLink.IsWhole(link)) return true;
+        if (!pager.Load(LeafLink.PlaceOf(LeafLink.CopyOf(link)), ref loads) || loads.IsGuess) return false;
+        Fault(ref link);
+        return true;
+    }
+
+    private ref nint LinkTo(int tree, ReadOnlySpan<byte> key, out (Block Inner, int Child) above)
+    {
+        above = default;
+        ref nint link = ref roots[tree];
+        while (link != 0 && LeafLink.IsWhole(link) && LeafLink.BlockOf(link) is { Level: > 0 } inner)
+        {
+            above = (inner, BlockSearch.ChildFor(inner, key));
+            link = ref inner[above.Child].Link;
+        }
+
+        return ref link;
+    }
+
+    private bool VisitDue(ref nint link, PassedTime now, ref int left, DueVisitor visit, ref Loads loads)
+    {
+        if (!TryOpen(ref link, ref loads))
+        {
+            left--;
+            return true;
+        }
+
+        Block block = LeafLink.BlockOf(link);
+        for (int i = 0; i < block.Count && left > 0; i++)
+        {
+            if (!DuesOf(block[i], block.Level).IsAnyOver(now)) continue;
+            if (block.Level == 0) left--;
+            bool goesOn = block.Level == 0 ? visit(block.Slot, block[i], ref loads) : VisitDue(ref block[i].Link, now, ref left, visit, ref loads);
+            if (!goesOn) return false;
+        }
+
+        return true;
+    }
+
+    private void LoadSpan(ref nint link, Block parent, int child, ReadOnlySpan<byte> from, ref LeafSpan span, ref Loads loads)
+    {
+        if (!LeafLink.IsWhole(link) && !parent.IsNone && !from.IsEmpty) ReadNeighbors(parent, child, StepAt(parent, child));
+        if (!TryOpen(ref link, ref loads))
+        {
+            bool isCounted = from.IsEmpty && !parent.IsNone && Trees.IsOfItems(parent.Slot);
+            span.Records -= isCounted ? parent[child].Below : 1;
+            span.Bytes -= from.IsEmpty ? LeafLink.PlaceOf(LeafLink.CopyOf(link)).Bytes : 0;
+            return;
+        }
+
+        Block block = LeafLink.BlockOf(link);
+        if (block.Level > 0)
+        {
+            for (int i = BlockSearch.ChildFor(block, from); i < block.Count && !span.IsOver && !loads.IsCut; i++, from = default)
+                LoadSpan(ref block[i].Link, block, i, from, ref span, ref loads);
+
+            return;
+        }
+
+        RetireCopy(block);
+        int first = from.IsEmpty ? 0 : BlockSearch.LowerBound(block, from);
+        for (int i = first; span.HasValues && i < block.Count && !span.IsOver; i++)
+        {
+            pager.Values.Load(block[i], ref loads);
+            span.Bytes -= block[i].OutsideBytes;
+        }
+
+        span.Records -= block.Count - first;
+        span.Bytes -= (long)block.Used * (block.Count - first) / block.Count;
+    }
+
+    /// <summary>The records and the bytes that are still to be loaded.</summary>
+    private struct LeafSpan
+    {
+        public long Records;
+        public long Bytes;
+        public bool HasValues;
+
+        public readonly bool IsOver => Records <= 0 || Bytes <= 0;
+    }
+}

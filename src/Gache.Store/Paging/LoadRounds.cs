@@ -1,0 +1,24 @@
+namespace Gache.Store.Paging;
+
+/// <summary>Lets some work wait for its <see cref="Loads"/> a few times. With little memory, one round may undo the other.</summary>
+public struct LoadRounds
+{
+    /// <summary>A key leads to its items, and those to their large values. Reads may also end out of order.</summary>
+    private const int MaxRounds = 8;
+
+    private int count;
+
+    /// <summary>The read of the last round, while it is not done.</summary>
+    public PageJob? Awaited { readonly get => field is { IsDone: false } ? field : null; private set; }
+
+    /// <summary>True if the work must go on, although some of its data is not in memory.</summary>
+    public readonly bool AreOver => count > MaxRounds;
+
+    /// <summary>Ends a round. Returns the read to wait for before the next one; null if the work must go on.</summary>
+    public PageJob? Await(in Loads loads)
+    {
+        PageJob? awaited = loads.Awaited is null || ++count > MaxRounds ? null : loads.Awaited;
+        Awaited = awaited;
+        return awaited;
+    }
+}

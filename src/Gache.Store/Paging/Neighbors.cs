@@ -1,0 +1,29 @@
+namespace Gache.Store.Paging;
+
+/// <summary>Notices a reader that goes through cold leaves or values in order. It remembers the neighbors of the last ones.</summary>
+internal sealed class Neighbors
+{
+    private const int Count = 256;
+
+    private readonly Dictionary<nint, int> steps = [];
+    private readonly Queue<nint> oldestFirst = new();
+
+    /// <summary>Notes a read. Returns 1 or -1 if it follows one of its neighbor in that direction, and otherwise 0.</summary>
+    /// <param name="own">Identifies what is read.</param>
+    /// <param name="before">Its neighbor on one side, or 0.</param>
+    /// <param name="behind">Its neighbor on the other side, or 0.</param>
+    public int Follow(nint own, nint before, nint behind)
+    {
+        int step = steps.GetValueOrDefault(own);
+        if (step <= 0) Expect(before, -1);
+        if (step >= 0) Expect(behind, 1);
+        return step;
+    }
+
+    private void Expect(nint next, int step)
+    {
+        if (next == 0 || !steps.TryAdd(next, step)) return;
+        oldestFirst.Enqueue(next);
+        if (oldestFirst.Count > Count) steps.Remove(oldestFirst.Dequeue());
+    }
+}
