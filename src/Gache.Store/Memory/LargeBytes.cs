@@ -25,7 +25,7 @@ internal readonly unsafe struct LargeBytes(nint address)
     public UInt128 Checksum => At->Checksum;
 
     /// <summary>The bytes. Those of a stub may have to be read from disk.</summary>
-    public Span<byte> Bytes => new((byte*)Body.Address + HeadBytes + At->KeyLength, At->Length);
+    public Span<byte> Bytes => Body.OwnBytes;
 
     public bool IsStub => At->SlabOffset == StubMark;
 
@@ -79,6 +79,8 @@ internal readonly unsafe struct LargeBytes(nint address)
     public int References => Volatile.Read(ref At->References);
 
     public bool HasOneReference => References == 1;
+
+    private Span<byte> OwnBytes => new((byte*)Address + HeadBytes + At->KeyLength, At->Length);
 
     /// <summary>The memory of a stub for this value, in bytes.</summary>
     public int StubBytes => sizeof(ValueStub) + HeadBytes + At->KeyLength;

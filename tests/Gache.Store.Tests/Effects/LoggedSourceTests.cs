@@ -4,6 +4,7 @@ using Gache.Store.Effects;
 using Gache.Store.Eviction;
 using Gache.Store.Items;
 using Gache.Store.Moves;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 using Gache.Store.Tests.Backups;
@@ -36,8 +37,9 @@ public sealed class LoggedSourceTests : IDisposable
     public void Random_copies_in_pending_entries_give_the_keys_that_logged_bytes_give()
     {
         using var model = new KeyValueStore();
-        Apply(model, FeatureLevels.Encode(FeatureLevels.Latest));
-        model.FollowOverflowOption(CacheKeys.ParseOverflow("db0", out _), isAlone: true); // copies of listed keys log their bytes
+        Apply(model, FeatureLevels.Encode(FeatureGates.PagedData - 1)); // there, copies of listed keys log their bytes
+        ClusterSettings listed = ClusterSettings.None.WithText(SettingId.Overflow, CacheKeys.ParseOverflow("db0", out _)!.ToString(), 1);
+        Apply(model, new ShardSettings(listed, KeyEvents.None).EncodeCommand());
         var pending = new Queue<byte[]>();
         for (int round = 1; round <= 1_000; round++)
         {
