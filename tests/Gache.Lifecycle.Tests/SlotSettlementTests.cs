@@ -107,7 +107,7 @@ public sealed class SlotSettlementTests
         Settle(store, (Old, 3));
 
         Assert.Equal((new SlotState(SlotPhase.Owned, 3, default), checksum), (store.SlotAt(KeySlot), store.SlotChecksum(KeySlot)));
-        Assert.Equal(20_000, values.TryAppend([])); // a copy would have been written once more
+        Assert.InRange(store.Pager.WrittenBytes, 20_000, 39_999); // a copy would have been written once more
     }
 
     [Fact]
