@@ -7,7 +7,9 @@ using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
+using Gache.Replication.Paging;
 using Gache.Replication.Transport;
+using Gache.Store.Paging;
 using Gache.Store.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -131,6 +133,7 @@ internal sealed class NodeLife : IAsyncDisposable
         FoundingRefusedException or NodeMisconfiguredException => new NodeEnd(NodeEndReason.Misconfigured, failure.Message),
         LogForeignException or ForeignFolderException => new NodeEnd(NodeEndReason.FolderNotUsable, failure.Message),
         FileFailedException or LogFailedException => new NodeEnd(NodeEndReason.DiskFailed, failure.Message),
+        ScratchFailedException scratch => PagerWatch.EndOf(scratch),
         _ => new NodeEnd(NodeEndReason.Broken, $"{failure.GetType().Name}: {failure.Message}"),
     };
 

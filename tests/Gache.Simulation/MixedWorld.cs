@@ -10,12 +10,12 @@ namespace Gache.Simulation;
 /// <summary>Makes worlds of any features. Most faults of a tested product lie where two features meet.</summary>
 public static class MixedWorld
 {
-    private static readonly PagerSizes SmallPager = new() { ReadBytes = 128 << 10, WriteBytes = 16 << 10, LeastFileBytes = 256 << 10 };
-
     private const Features Layouts = Features.Shards | Features.PlannedShards | Features.Growth;
 
     /// <summary>Their keys would fill the small memory of a cache.</summary>
     private const Features MuchData = Features.Commands | Features.LargeCommands | Features.Tracking | Features.Search;
+
+    private static readonly PagerSizes SmallPager = new() { ReadBytes = 48 << 10, WriteBytes = 8 << 10, LeastFileBytes = 64 << 10 };
 
     /// <summary>Returns the world whose features a seed chooses. Even seeds have the default times.</summary>
     public static WorldOptions Draw(ulong seed)
@@ -34,8 +34,9 @@ public static class MixedWorld
         KeepApart(Features.Eviction, MuchData);
         KeepApart(Features.TakenOptions, Features.Notifications | Features.Eviction); // they need their option from the first moment
         if (drawn.HasFlag(Features.DefaultTimes) && random.Chance(0.5)) drawn &= ~Features.Deaths; // such a world lasts for minutes
-        if (seed % 7 < 3 && (drawn & (Features.Eviction | Features.TakenOptions)) == 0) drawn |= Features.ColdValues;
-        return Of(drawn, seconds: 30) with { HasForeigners = random.Chance(0.2), HasTinyTurns = seed % 11 < 4 };
+        if (seed % 7 < 3) drawn |= Features.ColdValues;
+        WorldOptions world = Of(drawn, seconds: 30) with { HasForeigners = random.Chance(0.2), HasTinyTurns = seed % 11 < 4 };
+        return seed % 7 == 1 ? world with { Replica = world.Replica with { MaxResidentBytes = 24 << 10 } } : world; // hardly a leaf stays
 
         void KeepApart(Features one, Features others)
         {
@@ -51,7 +52,7 @@ public static class MixedWorld
         if (features.HasFlag(Features.DefaultTimes)) replica = replica with { CheckFilesEvery = defaults.CheckFilesEvery };
         else if (hasDeaths) replica = replica with { ReplaceAfter = TimeSpan.FromSeconds(3) };
         if (features.HasFlag(Features.DefaultTimes)) replica = replica with { ReadRoundSpacing = defaults.ReadRoundSpacing };
-        if (features.HasFlag(Features.ColdValues)) replica = replica with { MaxResidentBytes = 256 << 10, PagerSizes = SmallPager };
+        if (features.HasFlag(Features.ColdValues)) replica = replica with { MaxResidentBytes = 96 << 10, PagerSizes = SmallPager };
         if (features.HasFlag(Features.Past))
             replica = replica with { Past = new PastRetention(TimeSpan.FromSeconds(30), 512 << 10), KeptSampleEvery = 16 };
 
@@ -167,7 +168,7 @@ public enum Features
     /// <summary>Nodes have <c>--bootstrap manual</c>. At the end all machines lose their disks.</summary>
     ManualBootstrap = 1 << 28,
 
-    /// <summary>Nodes have <c>--overflow db0</c>, and little memory for its large values. Clients keep a backlog of jobs.</summary>
+    /// <summary>Nodes keep only a few leaves and values in memory. Clients keep a backlog of jobs, and many sessions.</summary>
     ColdValues = 1 << 29,
 
     /// <summary>Redis clients send the commands that their node answers: SCAN, SUBSCRIBE, CONFIG, CLUSTER, and with logins ACL.</summary>

@@ -55,6 +55,7 @@ public sealed class World
     private readonly Disasters? disasters;
     private readonly Deaths? deaths;
     private readonly SettledVoters? voters;
+    private readonly PagedStores? paged;
     private readonly Nemesis nemesis;
     private Violation? violation;
     private readonly List<MachineClock> clocks = []; // also of machines that have died
@@ -94,6 +95,7 @@ public sealed class World
         if (HasDeaths && !this.options.HasRollouts) Parts.Add(voters = new SettledVoters(this));
         if (ReplicaOptions.Past is not null) Past = new PastMoments(this, random.Fork());
         if (Has(Features.ManualBootstrap)) Inits = new InitOperator(this, random.Fork());
+        if (Has(Features.ColdValues)) paged = new PagedStores(this);
         if (this.options.HasNames) Names = new NameServer(this, random.Fork());
         Network.Sent = SeeSent;
     }
@@ -145,6 +147,9 @@ public sealed class World
 
     /// <summary>True if the nodes have <c>--overflow</c>, and clients fill its queue.</summary>
     internal bool HasBacklog => options.Plot == RedisPlot.Backlog;
+
+    /// <summary>True if data leaves memory, and no small cache limits its size.</summary>
+    internal bool HasColdJobs => Has(Features.ColdValues) && !Has(Features.Eviction);
 
     /// <summary>True if nodes start with <c>--cluster-port</c>, <c>--cluster-slot</c> and <c>--cluster-members</c>.</summary>
     internal bool HasClusterPorts => IsCluster && !Has(Features.PlannedShards | Features.Growth);
@@ -219,6 +224,7 @@ public sealed class World
     /// <summary>Adds to one of <see cref="WorldReport.Counts"/>.</summary>
     internal void Count(string name, int more = 1) => counts[name] = counts.GetValueOrDefault(name) + more;
 
+    internal void Max(string name, int value) => counts[name] = Math.Max(counts.GetValueOrDefault(name), value); // TEMP
     /// <summary>Adds a machine that is switched off. It has new addresses, unless it takes the name of one that is gone.</summary>
     internal Machine AddMachine(SimulatedShard shard, string? name = null)
     {
@@ -584,6 +590,7 @@ public sealed class World
         }
 
         if (run.Core is not RaftCore core || run.IsSilent) return; // a silent member says nothing about the shard
+        paged?.See(run);
         run.Machine.Shard.See(run, core);
     }
 

@@ -11,6 +11,7 @@ using Gache.Replication.Past;
 using Gache.Replication.Transport;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Options;
+using Gache.Store.Paging;
 
 namespace Gache.Server.Hosting;
 
@@ -69,7 +70,7 @@ internal static class NodeStart
         MemberRemovedException => ServerExitCode.Removed,
         LogForeignException or ForeignFolderException => ServerExitCode.FolderNotUsable,
         FileFailedException or UnauthorizedAccessException => ServerExitCode.FolderNotUsable,
-        LogFailedException => ServerExitCode.DiskFailed,
+        LogFailedException or ScratchFailedException => ServerExitCode.DiskFailed,
         _ => null,
     };
 

@@ -37,7 +37,9 @@ public abstract class PageJob
         {
             Work();
         }
-        catch (Exception failure) when (failure is IOException or ObjectDisposedException) // the file of a freed place may be closed
+#pragma warning disable CA1031 // the store's owner reports it, and would otherwise wait for this job for ever
+        catch (Exception failure)
+#pragma warning restore CA1031
         {
             Failure = failure;
         }

@@ -7,6 +7,7 @@ public sealed class DiskSpeed(SeededRandom random)
     private static readonly TimeSpan MostWrite = TimeSpan.FromMicroseconds(200);
     private static readonly TimeSpan LeastSync = TimeSpan.FromMicroseconds(100);
     private static readonly TimeSpan MostSync = TimeSpan.FromMilliseconds(4);
+    private static readonly TimeSpan MostScratch = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan MostBackground = TimeSpan.FromMilliseconds(20);
 
     /// <summary>How much longer a sync may take; zero for a healthy disk.</summary>
@@ -20,6 +21,10 @@ public sealed class DiskSpeed(SeededRandom random)
 
     /// <summary>Draws the time until a sync returns.</summary>
     public TimeSpan DrawSync() => SyncDelay + random.Between(LeastSync, MostSync) + random.Between(TimeSpan.Zero, Slowness);
+
+    /// <summary>Draws the time until a read or a write of a scratch file is done. A few take much longer, so later ones pass them.</summary>
+    public TimeSpan DrawScratch() =>
+        random.Between(LeastWrite, random.Chance(0.05) ? MostBackground : MostScratch) + random.Between(TimeSpan.Zero, Slowness);
 
     /// <summary>Draws the time until a piece of background work is done.</summary>
     public TimeSpan DrawBackground() => random.Between(LeastWrite, MostBackground) + random.Between(TimeSpan.Zero, Slowness);

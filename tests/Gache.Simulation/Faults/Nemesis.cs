@@ -1,6 +1,7 @@
 using Gache.Log.Files;
 using Gache.Raft.Messages;
 using Gache.Simulation.Clock;
+using Gache.Simulation.Files;
 using Gache.Simulation.Network;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Shards;
@@ -63,6 +64,7 @@ internal sealed class Nemesis
         FaultKind[] all = Enum.GetValues<FaultKind>();
         do kinds = [.. all.Where(_ => random.Chance(0.4))];
         while (kinds.Count < 3);
+        if (world.Has(Features.ColdValues) && !kinds.Contains(FaultKind.DiskError)) kinds.Add(FaultKind.DiskError);
         if (faults is not null) kinds = [.. faults];
         meanGap = random.Between(TimeSpan.FromSeconds(0.5), TimeSpan.FromSeconds(8));
         sickness = new Sickness(world, random.Fork(), isJudged: faults is not null && faults.All(Sickness.Kinds.Contains));
@@ -223,6 +225,10 @@ internal sealed class Nemesis
                 return true;
             case FaultKind.LargeLoss or FaultKind.SlowLink or FaultKind.SlowSyncs:
                 return sickness.TryBegin(kind, victim);
+            case FaultKind.DiskError when world.Has(Features.ColdValues) && random.Chance(0.7):
+                victim.MayDiskFail = true; // also if it is down: its start fills the scratch files
+                victim.Disk.Faults.SpoilNthOfScratch(random.Pick(Enum.GetValues<ScratchFault>()), 1 + random.Next(10));
+                return true;
             case FaultKind.DiskError or FaultKind.DiskFull when isRunning:
                 FileOperation operation = random.Pick([FileOperation.Write, FileOperation.Sync, FileOperation.Sync, FileOperation.Create]);
                 int error = kind == FaultKind.DiskFull && operation != FileOperation.Sync ? ErrorNumbers.NoSpace : ErrorNumbers.InputOutput;
@@ -239,10 +245,6 @@ internal sealed class Nemesis
                 return true;
             case FaultKind.OldCopy:
                 return TryOldCopy(victim);
-            case FaultKind.Rot when isRunning && world.Has(Features.ColdValues) && victim.Shard.MayLoseFolder(victim) && random.Chance(0.5):
-                (victim.IsSpoilt, victim.MayDiskFail) = (true, true); // a file that cannot be read counts as damaged
-                victim.Disk.Faults.FailNth(FileOperation.Read, 1 + random.Next(10), ErrorNumbers.InputOutput);
-                return true;
             case FaultKind.Rot when isRunning && victim.Shard.MayLoseFolder(victim):
                 return victim.Spoil(random);
             case FaultKind.Join when victim.Shard.Machines.Count < MostMachines:

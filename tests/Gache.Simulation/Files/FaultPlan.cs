@@ -7,6 +7,7 @@ public sealed class FaultPlan
 {
     private readonly List<PlannedError> planned = [];
     private readonly Dictionary<FileOperation, (double Probability, int ErrorNumber)> random = [];
+    private (ScratchFault Fault, long Left) scratch;
 
     /// <summary>
     /// The number of the operation at which the machine stops, or 0 for never. Counts all operations that change something, from 1.
@@ -18,6 +19,12 @@ public sealed class FaultPlan
 
     /// <summary>The files of which every read fails, as with a bad sector.</summary>
     public HashSet<string> UnreadablePaths { get; } = [];
+
+    /// <summary>The probability that the page cache has the bytes of a read that must not wait, from 0 to 1.</summary>
+    public double CachedProbability { get; set; }
+
+    /// <summary>Makes the nth read or write of a scratch file from now on go wrong. 1 means the next one.</summary>
+    public void SpoilNthOfScratch(ScratchFault fault, long nth) => scratch = (fault, nth);
 
     /// <summary>Makes the nth such operation from now on fail with this error number. 1 means the next one.</summary>
     public void FailNth(FileOperation operation, long nth, int errorNumber) =>
@@ -32,6 +39,7 @@ public sealed class FaultPlan
     {
         planned.Clear();
         random.Clear();
+        scratch = default;
         UnreadablePaths.Clear();
         CrashAtOperation = 0;
         FlippedBitProbability = 0;
@@ -55,6 +63,14 @@ public sealed class FaultPlan
         return error;
     }
 
+    /// <summary>Returns the fault that this read or write of a file must have, or null.</summary>
+    internal ScratchFault? NextOfScratch(string path, bool isWrite)
+    {
+        bool counts = scratch.Left > 0 && isWrite == (scratch.Fault is ScratchFault.WriteError or ScratchFault.LostWrite)
+            && path.EndsWith("/scratch", StringComparison.Ordinal);
+        return counts && --scratch.Left == 0 ? scratch.Fault : null;
+    }
+
     private sealed class PlannedError(FileOperation operation, int errorNumber)
     {
         public FileOperation Operation => operation;
@@ -63,4 +79,20 @@ public sealed class FaultPlan
 
         public long Left { get; set; }
     }
+}
+
+/// <summary>The ways in which a scratch file fails.</summary>
+public enum ScratchFault
+{
+    /// <summary>A read fails with EIO.</summary>
+    ReadError,
+
+    /// <summary>A read returns one wrong bit.</summary>
+    WrongBit,
+
+    /// <summary>A write fails with EIO.</summary>
+    WriteError,
+
+    /// <summary>A write succeeds, but the old bytes stay.</summary>
+    LostWrite,
 }

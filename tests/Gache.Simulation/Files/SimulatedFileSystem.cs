@@ -205,10 +205,24 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
             Check(FileOperation.Read, file.Path, file.Incarnation);
             ObjectDisposedException.ThrowIf(file.IsClosed, file);
             if (Faults.UnreadablePaths.Contains(file.Path)) throw Failed(FileOperation.Read, file.Path, ErrorNumbers.InputOutput, "sector");
+            ScratchFault? fault = Faults.NextOfScratch(file.Path, isWrite: false);
+            if (fault == ScratchFault.ReadError) throw Failed(FileOperation.Read, file.Path, ErrorNumbers.InputOutput, "as planned");
             int count = file.Content.Read(offset, into);
+            if (fault == ScratchFault.WrongBit) into[dice.Next(Math.Min(count, 64))] ^= 1; // later bytes may be padding
             if (count > 0 && Faults.FlippedBitProbability > 0 && dice.NextDouble() < Faults.FlippedBitProbability)
                 into[dice.Next(count)] ^= (byte)(1 << dice.Next(8));
             return count;
+        }
+    }
+
+    private bool TryReadCached(SimulatedFile file, long offset, Span<byte> into)
+    {
+        lock (gate)
+        {
+            Check(FileOperation.Read, file.Path, file.Incarnation, mayFail: false);
+            ObjectDisposedException.ThrowIf(file.IsClosed, file);
+            bool isCached = Faults.CachedProbability > 0 && dice.NextDouble() < Faults.CachedProbability;
+            return isCached && file.Content.Read(offset, into) == into.Length;
         }
     }
 
@@ -219,7 +233,9 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
             bool stops = Begin(FileOperation.Write, file.Path, file.Incarnation);
             if (offset + bytes.Length - file.Content.Length > FreeNow)
                 throw Failed(FileOperation.Write, file.Path, ErrorNumbers.NoSpace, NoSpace);
-            file.Content.Write(offset, bytes);
+            ScratchFault? fault = Faults.NextOfScratch(file.Path, isWrite: true);
+            if (fault == ScratchFault.WriteError) throw Failed(FileOperation.Write, file.Path, ErrorNumbers.InputOutput, "as planned");
+            if (fault != ScratchFault.LostWrite) file.Content.Write(offset, bytes);
             if (stops) throw Stopped();
         }
     }
@@ -301,6 +317,8 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
         }
 
         public int Read(long offset, Span<byte> into) => system.Read(this, offset, into);
+
+        public bool TryReadCached(long offset, Span<byte> into) => system.TryReadCached(this, offset, into);
 
         public void Write(long offset, ReadOnlySpan<byte> bytes) => system.Write(this, offset, bytes);
 

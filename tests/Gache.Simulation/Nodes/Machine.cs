@@ -177,6 +177,7 @@ internal sealed class Machine : IEndpoint
         var process = new SimulatedProcess(world.Scheduler, $"{Name}.{starts}", random.NextUInt64()) { Order = (ulong)starts };
         world.Trace?.Add(process.Name, "starts");
         Disk.Created = path => world.Count("histories in files", Path.GetFileName(path) == "history" ? 1 : 0);
+        if (world.Has(Features.ColdValues)) Disk.Faults.CachedProbability = random.Pick([0, 0.2, 0.8]);
         Run = new SimulatedNode(world, this, process, random.Fork());
     }
 
@@ -368,8 +369,12 @@ internal sealed class Machine : IEndpoint
         return answer;
     }
 
+    /// <summary>Returns 0 for a key that is only on disk. A look at it would spare the client's read its wait.</summary>
     private ulong StoredRevisionOf(byte[] key) =>
-        Run is { Replica.IsLoading: false, Store: { } store } && store.TryGet(key, out var value) ? value.Revision : 0;
+        Run is { Replica.IsLoading: false, Store: { Pager.Failure: null } store }
+        && store.Table.Blocks.FindResident(Slot.Of(key), key, out _) >= 0 && store.TryGet(key, out var value)
+            ? value.Revision
+            : 0;
 
     /// <summary>
     /// Reads a key twice in one request, as pipelines and batches read several keys. Both answers must come from one state.

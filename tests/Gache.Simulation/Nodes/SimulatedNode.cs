@@ -20,6 +20,7 @@ using Gache.Simulation.Invariants;
 using Gache.Simulation.Network;
 using Gache.Simulation.Redis;
 using Gache.Store;
+using Gache.Store.Paging;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -117,6 +118,9 @@ internal sealed class SimulatedNode : INodeThreads
     public void RunLong(Action work) => Process.After(random.Between(TimeSpan.Zero, MostLongTime), work);
 
     /// <inheritdoc/>
+    public void RunDiskWork(Action work) => Process.After(Machine.Speed.DrawScratch(), work);
+
+    /// <inheritdoc/>
     public IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry)
     {
         int rested = 0;
@@ -161,6 +165,7 @@ internal sealed class SimulatedNode : INodeThreads
     public void End()
     {
         Process.Kill();
+        _ = Replica?.Gather(); // no step may follow, although the store wakes those who await its reads
         opened?.Dispose();
         opened = null;
     }
@@ -186,7 +191,7 @@ internal sealed class SimulatedNode : INodeThreads
             wired.Start();
             wired.Serve(Parts.Log);
         }
-        catch (Exception failure) when (failure is FileFailedException or LogFailedException)
+        catch (Exception failure) when (failure is FileFailedException or LogFailedException or ScratchFailedException)
         {
             HandleEnd(NodeLife.EndOf(failure));
         }
@@ -294,6 +299,7 @@ internal sealed class SimulatedNode : INodeThreads
         hasEnded = true;
         if (Machine.HasLostPower) return; // this only looks like the end of the node; the world switches the machine off
         world.Trace?.Add(Process.Name, $"ends by itself: {end.Reason}: {end.Detail}");
+        if (end.Detail.Contains("scratch file", StringComparison.Ordinal)) world.Count(PagedStores.Failures);
         bool isExpected = end.Reason switch
         {
             NodeEndReason.DiskFailed => Machine.MayDiskFail || Machine.IsSpoilt,

@@ -1,9 +1,12 @@
 using System.Globalization;
+using System.Text;
+using Gache.Store.Blocks;
 using Gache.Store.Eviction;
+using Gache.Store.Slots;
 
 namespace Gache.Simulation.Redis;
 
-/// <summary>Keeps a backlog of large jobs, which leave memory. Each read must return the right job, as it was written.</summary>
+/// <summary>Keeps a backlog of jobs and many sessions, which leave memory. Each read must return what was written (P21).</summary>
 internal sealed class ColdJobs(RedisWorld redis, SeededRandom random) : IRedisWorkload
 {
     /// <summary>The tag of the queue. Its slot moves, too.</summary>
@@ -11,8 +14,10 @@ internal sealed class ColdJobs(RedisWorld redis, SeededRandom random) : IRedisWo
 
     private const string Queue = $"{Tag}wait";
     private const string Pushes = $"{Tag}pushes";
-    private const int MaxBacklog = 40;
+    private const int MaxBacklog = 80;
     private const int JobKeys = 12;
+    private const int Sessions = 96;
+    private const int HotSessions = 6;
     private const int NoJob = 0;
 
     private readonly Dictionary<string, JobKey> keys = [];
@@ -22,47 +27,78 @@ internal sealed class ColdJobs(RedisWorld redis, SeededRandom random) : IRedisWo
     private readonly HashSet<int> jobsWithoutPosition = []; // their push has not been answered, or its outcome is unknown
     private int lastJob;
 
-    /// <summary>The list of <c>--overflow</c>. So the large values of all other clients leave memory, too.</summary>
+    /// <summary>The list of <c>--overflow</c>. Only shards below feature level 11 go by it.</summary>
     public static CacheKeys Keys { get; } = CacheKeys.ParseOverflow("db0", out _)!;
 
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
     {
+        await UseSessionsAsync(connection).ConfigureAwait(false);
+        if (random.Chance(0.4)) return;
         int number = random.Next(JobKeys);
         (string text, string hash) = ($"{Tag}text:{number}", $"{Tag}hash:{number}");
         string field = $"{hash} {(number % 2 == 0 && random.Chance(0.5) ? "result" : "data")}";
         bool isLong = await PushAsync(connection).ConfigureAwait(false) > MaxBacklog;
         await (random.Next(4) switch
         {
-            0 => WriteAsync(connection, text, $"SET {text}"),
-            1 => WriteAsync(connection, field, $"HSET {field}"),
+            0 => WriteAsync(connection, NewWrite(text, $"SET {text}", JobSize.Large)),
+            1 => WriteAsync(connection, NewWrite(field, $"HSET {field}", JobSize.Large)),
             2 => CountAttemptAsync(connection, hash),
             _ => CopyAsync(connection, text, $"{Tag}text:{random.Next(JobKeys) + JobKeys}"),
         }).ConfigureAwait(false);
 
-        for (int pops = isLong ? 3 : 0; pops > 0; pops--) await ReadQueueAsync(connection, index: null).ConfigureAwait(false);
+        for (int pops = isLong ? 4 : 0; pops > 0; pops--) await ReadQueueAsync(connection, index: null).ConfigureAwait(false);
         string anyText = $"{Tag}text:{random.Next(2 * JobKeys)}";
         await (random.Next(3) switch
         {
             0 => ReadQueueAsync(connection, random.Next(MaxBacklog)),
-            1 => ReadAsync(connection, anyText, $"GET {anyText}"),
-            _ => ReadAsync(connection, field, $"HGET {field}"),
+            1 => ReadAsync(connection, (anyText, $"GET {anyText}")),
+            _ => ReadAsync(connection, (field, $"HGET {field}")),
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Returns a job of 2 to 3 kB that repeats its number. A hash with one job is packed, and one with two has items.</summary>
-    private static string Job(int number) =>
-        string.Concat(Enumerable.Repeat(FormattableString.Invariant($"{number:D7}."), 260 + (number * 37 % 115)));
+    /// <summary>Returns a job that repeats its number. The number also gives its size.</summary>
+    private static string Job(int number) => string.Concat(Enumerable.Repeat(
+        FormattableString.Invariant($"{number:D7}."),
+        (JobSize)(number % 3) switch { JobSize.Large => 260 + (number * 37 % 115), JobSize.Fixed => 24, _ => 1 + (number * 37 % 61) }));
 
-    /// <summary>Pushes a new job. Returns the length of the queue, or 0 if it is unknown.</summary>
+    private int NewJob(JobSize size) => (3 * ++lastJob) + (int)size;
+
+    /// <summary>Writes and reads a few sessions. The hot ones are spread over the leaves, so these become partial.</summary>
+    private async Task UseSessionsAsync(RedisSocket connection)
+    {
+        await WriteAsync(connection, [.. Pick().Select(NewSessionWrite)]).ConfigureAwait(false);
+        await ReadAsync(connection, [.. Pick().Select(static key => (key, $"GET {key}"))]).ConfigureAwait(false);
+
+        IEnumerable<string> Pick() => Enumerable.Range(0, random.Next(1, 6))
+            .Select(_ => random.Chance(0.6) ? random.Next(HotSessions) * (Sessions / HotSessions) : random.Next(Sessions))
+            .Distinct().Select(static number => $"{Tag}session:{number:D2}");
+    }
+
+    private Write NewSessionWrite(string key) => random.Next(12) switch
+    {
+        0 => new(key, $"DEL {key}", NoJob),
+        1 => NewWrite(key, $"SET {key}", JobSize.Fixed, $" PX {random.Next(50, 5_000)}") with { MayExpire = true },
+        2 or 3 => NewWrite(key, $"SET {key}", JobSize.Varying),
+        _ => NewWrite(key, $"SET {key}", JobSize.Fixed),
+    };
+
+    private Write NewWrite(string key, string command, JobSize size, string options = "")
+    {
+        int job = NewJob(size);
+        return new Write(key, $"{command} {Job(job)}{options}", job);
+    }
+
+    /// <summary>Pushes three new jobs. Returns the length of the queue, or 0 if it is unknown.</summary>
     private async Task<long> PushAsync(RedisSocket connection)
     {
-        int job = ++lastJob;
-        jobsWithoutPosition.Add(job);
-        RedisReply[] replies = await connection.ExecAsync($"INCR {Pushes}", $"LPUSH {Queue} {Job(job)}").ConfigureAwait(false);
-        if (replies[0].IsRefused) jobsWithoutPosition.Remove(job);
+        int[] jobs = [NewJob(random.Chance(0.5) ? JobSize.Large : JobSize.Fixed), NewJob(JobSize.Varying), NewJob(JobSize.Varying)];
+        jobsWithoutPosition.UnionWith(jobs);
+        string push = $"LPUSH {Queue} {string.Join(' ', jobs.Select(Job))}";
+        RedisReply[] replies = await connection.ExecAsync($"INCRBY {Pushes} {jobs.Length}", push).ConfigureAwait(false);
+        if (replies[0].IsRefused) jobsWithoutPosition.ExceptWith(jobs);
         if (!Array.TrueForAll(replies, HasResult)) return 0;
-        CheckPosition(replies[0].Number, job);
+        for (int i = 0; i < jobs.Length; i++) CheckPosition(replies[0].Number - jobs.Length + 1 + i, jobs[i]);
         return replies[1].Number;
     }
 
@@ -84,13 +120,16 @@ internal sealed class ColdJobs(RedisWorld redis, SeededRandom random) : IRedisWo
             FailWithWrongJob($"position {position} of the queue has job {job}, but {known} belongs there");
     }
 
-    private async Task WriteAsync(RedisSocket connection, string key, string command)
+    private async Task WriteAsync(RedisSocket connection, params Write[] pipeline)
     {
-        int job = ++lastJob;
-        JobWrite write = KeyOf(key).Begin(redis.NextPlace(), (_, read) => read == job);
-        RedisReply reply = (await connection.SendAsync($"{command} {Job(job)}").ConfigureAwait(false))[0];
-        if (HasResult(reply)) write.Answered = reply.Places.Answered;
-        else if (reply.IsRefused) KeyOf(key).Forget(write);
+        JobWrite[] begun = Array.ConvertAll(pipeline, one => KeyOf(one.Key).Begin(redis.NextPlace(), (_, read) => one.MayStore(read)));
+        foreach (Write write in pipeline) CountPlaceOf(write.Key);
+        RedisReply[] replies = await connection.SendAsync([.. pipeline.Select(static one => one.Command)]).ConfigureAwait(false);
+        for (int i = 0; i < pipeline.Length; i++)
+        {
+            if (HasResult(replies[i])) begun[i].Answered = replies[i].Places.Answered;
+            else if (replies[i].IsRefused) KeyOf(pipeline[i].Key).Forget(begun[i]);
+        }
     }
 
     private async Task CountAttemptAsync(RedisSocket connection, string hash) =>
@@ -98,28 +137,45 @@ internal sealed class ColdJobs(RedisWorld redis, SeededRandom random) : IRedisWo
 
     private async Task CopyAsync(RedisSocket connection, string source, string target)
     {
-        JobWrite write = KeyOf(target).Begin(redis.NextPlace(), (copy, read) => KeyOf(source).MayHave(read, copy.Sent, copy.Answered));
+        JobWrite write = KeyOf(target).Begin(redis.NextPlace(), (copy, read) =>
+            read != NoJob && KeyOf(source).MayHave(read, copy.Sent, copy.Answered));
         RedisReply reply = (await connection.SendAsync($"COPY {source} {target} REPLACE").ConfigureAwait(false))[0];
         bool hasResult = HasResult(reply);
         if (hasResult && reply.Number == 1) write.Answered = reply.Places.Answered;
         else if (hasResult || reply.IsRefused) KeyOf(target).Forget(write);
     }
 
-    private async Task ReadAsync(RedisSocket connection, string key, string command)
+    private async Task ReadAsync(RedisSocket connection, params (string Key, string Command)[] pipeline)
     {
-        RedisReply reply = (await connection.SendAsync(command).ConfigureAwait(false))[0];
-        if (!HasResult(reply)) return;
-        int job = JobOf(reply);
-        if (!KeyOf(key).MayHave(job, reply.Places.Sent, reply.Places.Answered)) FailWithWrongJob($"{command} returns job {job}");
+        foreach ((string key, _) in pipeline) CountPlaceOf(key);
+        RedisReply[] replies = await connection.SendAsync([.. pipeline.Select(static one => one.Command)]).ConfigureAwait(false);
+        foreach (((string key, string command), RedisReply reply) in pipeline.Zip(replies))
+        {
+            if (!HasResult(reply)) continue;
+            int job = JobOf(reply);
+            if (!KeyOf(key).MayHave(job, reply.Places.Sent, reply.Places.Answered)) FailWithWrongJob($"{command} returns job {job}");
+        }
+    }
+
+    /// <summary>Counts where the leader has a key. This reads nothing from its disk.</summary>
+    private void CountPlaceOf(string name)
+    {
+        byte[] key = Encoding.ASCII.GetBytes(name.Split(' ')[0]);
+        int slot = Slot.Of(key);
+        foreach (var run in redis.World.Shards.Select(static shard => shard.Leader?.Run))
+        {
+            if (run is not { Replica.IsLoading: false, Store: { Pager.Failure: null } store } || store.KeyCountOf(slot) == 0) continue;
+            int at = store.Table.Blocks.FindResident(slot, key, out Block leaf);
+            if (leaf.IsNone) redis.Count(RedisCounts.ColdLeaves);
+            if (at >= 0 && leaf.IsPartial) redis.Count(RedisCounts.PartialLeaves);
+            if (at >= 0 && leaf[at].IsCold) redis.Count(RedisCounts.ColdValues);
+        }
     }
 
     /// <summary>Returns true for a reply that is no error. Fails the world for an error that no fault explains.</summary>
     private bool HasResult(RedisReply reply)
     {
-        bool isExplained = reply.Wire.Contains("only on disk cannot be read", StringComparison.Ordinal)
-            ? redis.World.Machines.Exists(static machine => machine.MayDiskFail || machine.IsSpoilt)
-            : !reply.IsExecuted;
-        if (reply.IsError && !isExplained) redis.World.Fail(new("a command on a job fails", reply.ToString()));
+        if (reply.IsError && reply.IsExecuted) redis.World.Fail(new("a command on a job fails", reply.ToString()));
         return !reply.IsError;
     }
 
@@ -129,13 +185,30 @@ internal sealed class ColdJobs(RedisWorld redis, SeededRandom random) : IRedisWo
         if (reply.IsNull) return NoJob;
         bool isJob = int.TryParse(reply.Text.AsSpan(0, Math.Min(7, reply.Text.Length)), CultureInfo.InvariantCulture, out int number);
         if (!isJob || reply.Text != Job(number)) redis.World.Fail(new("a job is read with other bytes", reply.ToString()));
-        if (redis.World.Shards.Exists(static shard => shard.Leader?.Run?.Replica?.Status.ColdBytes > 0)) redis.Count(RedisCounts.ColdJobs);
+        if (redis.World.Shards.Exists(static shard => shard.Leader?.Run?.Store?.Pager.IsInUse is true)) redis.Count(RedisCounts.ColdJobs);
         return number;
     }
 
     private void FailWithWrongJob(string detail) => redis.World.Fail(new("a read returns a wrong job", detail));
 
     private JobKey KeyOf(string name) => keys.TryGetValue(name, out JobKey? key) ? key : keys[name] = new JobKey();
+
+    private enum JobSize
+    {
+        /// <summary>2 to 3 kB, outside its leaf. A hash with one such job is packed, and one with two has items.</summary>
+        Large,
+
+        /// <summary>It replaces its like in place, also in a partial leaf.</summary>
+        Fixed,
+
+        /// <summary>Up to 500 bytes.</summary>
+        Varying,
+    }
+
+    private sealed record Write(string Key, string Command, int Job, bool MayExpire = false)
+    {
+        public bool MayStore(int job) => job == Job || (job == NoJob && MayExpire);
+    }
 
     /// <summary>The writes to a key that may have an effect. Times are those of <see cref="RedisReply.Places"/>.</summary>
     private sealed class JobKey
@@ -154,7 +227,7 @@ internal sealed class ColdJobs(RedisWorld redis, SeededRandom random) : IRedisWo
         public bool MayHave(int job, long sent, long answered)
         {
             JobWrite? newest = writes.FindLast(write => write.Answered < sent);
-            if (job == NoJob) return newest is null;
+            if (job == NoJob && newest is null) return true;
             return writes.Exists(write => write.Sent < answered && write.Answered > (newest?.Sent ?? 0) && write.MayStore(job));
         }
     }

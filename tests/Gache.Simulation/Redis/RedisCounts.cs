@@ -57,7 +57,10 @@ internal static class RedisCounts
     public const string RefusedJobs = "jobs that a full backlog refused";
 
     /// <summary>See <see cref="Redis.ColdJobs"/>.</summary>
-    public const string ColdJobs = "jobs that were read while values were on disk";
+    public const string ColdJobs = "jobs that were read while data was on disk";
+    public const string ColdLeaves = "commands for a key whose leaf was only on disk";
+    public const string PartialLeaves = "commands for a key in a partial leaf";
+    public const string ColdValues = "commands for a key whose large value was only on disk";
     public const string Coups = "leaders deposed with a lease";
     public const string Interruptions = "workers that left or were unblocked";
     public const string SlowReads = "pipelines that were read slowly";

@@ -61,8 +61,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (plot == RedisPlot.BrokenConnections) workloads.Add(new SlidingSessions(this, random.Fork()));
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
         if (plot == RedisPlot.Backlog) workloads.Add(new Backlogs(this, random.Fork()));
-        if (world.Has(Features.ColdValues)) workloads.Add(new ColdJobs(this, random.Fork()));
-        if (world.Has(Features.ColdValues)) Keys = [.. Keys, ColdJobs.Tag];
+        if (world.HasColdJobs) workloads.AddRange(Enumerable.Repeat(new ColdJobs(this, random.Fork()), 2));
+        if (world.HasColdJobs) Keys = [.. Keys, ColdJobs.Tag];
         if (world.HasLargeFlushes) workloads.Add(new SweptFlushes(this, random.Fork()));
         if (world.HasApplications) workloads.AddRange(Enumerable.Repeat(new Tenants(this, random.Fork()), 3));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));

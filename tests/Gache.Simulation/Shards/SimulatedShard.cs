@@ -207,7 +207,8 @@ internal sealed class SimulatedShard
         ulong applied = now.Applied;
         if (applied > core.DurableIndex && applied > core.SnapshotIndex)
             world.Fail(new("applied before it was durable", $"{run.Process.Name} applied {applied} and has {core.DurableIndex} on disk"));
-        if (applied != seen.Applied && !run.Replica.IsLoading && checksums.See(run.Store!, run.Process.Name) is Violation diverged)
+        if (run.Store.Pager.Failure is not null) return; // the node ends, perhaps in the middle of an entry
+        if (applied != seen.Applied && !run.Replica.IsLoading && checksums.See(run.Store, run.Process.Name) is Violation diverged)
             world.Fail(diverged);
         if (applied != seen.Applied && committed.SeeApplied(applied, run.Process.Name) is Violation torn) world.Fail(torn);
     }
