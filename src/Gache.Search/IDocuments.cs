@@ -15,6 +15,9 @@ public interface IDocuments
     /// <summary>Returns whether searches must treat an indexed key as absent. It leaves the current key as it is.</summary>
     bool IsHidden(ReadOnlySpan<byte> key);
 
+    /// <summary>Returns whether an exception of a read is for the caller of <see cref="PartSearch.Begin"/>, who may begin again.</summary>
+    bool IsForCaller(Exception failure) => false;
+
     /// <summary>Makes a key the current one. Returns false if it is missing or has another type.</summary>
     bool TryOpen(ReadOnlySpan<byte> key, bool asJson);
 

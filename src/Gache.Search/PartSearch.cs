@@ -85,7 +85,7 @@ public sealed class PartSearch(IndexQuery query, SearchIndex index) : IDisposabl
             Continue();
             if (IsReading) index.Follow(this);
         }
-        catch (Exception failure)
+        catch (Exception failure) when (!documents.IsForCaller(failure))
         {
             Fail(failure);
         }

@@ -4,6 +4,7 @@ using Gache.Search;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Items;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Commands.Indexes;
@@ -44,6 +45,9 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
 
     /// <inheritdoc/>
     public bool IsHidden(ReadOnlySpan<byte> key) => Visible?.Contains(SlotOf(key)) is false;
+
+    /// <inheritdoc/>
+    public bool IsForCaller(Exception failure) => failure is ColdDataException or ScratchFailedException;
 
     /// <inheritdoc/>
     public bool TryOpen(ReadOnlySpan<byte> key, bool asJson)

@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Replication.Waiting;
 using Gache.Store.Effects;
+using Gache.Store.Paging;
 
 namespace Gache.Node.Commands.Blocked;
 
@@ -47,7 +48,7 @@ internal sealed class CommandWait : ItemWait
         {
             return items.Available(context, items.KeyIndexes[index]);
         }
-        catch (Exception fault) when (fault is not Primitives.InvariantBrokenException)
+        catch (Exception fault) when (fault is not (Primitives.InvariantBrokenException or ColdDataException or ScratchFailedException))
         {
             if (!applied.IsRefused) parts.Failed(fault);
             return 0; // the wait ends in time, and its try tells the client

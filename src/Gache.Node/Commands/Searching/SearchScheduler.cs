@@ -4,10 +4,12 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Paging;
 using Gache.Replication.Reads;
 using Gache.Search;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
+using Gache.Store.Paging;
 
 namespace Gache.Node.Commands.Searching;
 
@@ -136,6 +138,7 @@ internal sealed class SearchScheduler(
             if (search.Next == SearchStep.Begin) return null;
             bool isLarge = search.HeldBytes > PendingSearch.MaxBytesInStep;
             byte[] reply = isLarge ? await RunBlockingAsync(pending.Finish).ConfigureAwait(false) : pending.Finish();
+            if (search.Fault is ScratchFailedException failure) return ShardResult.Refused(PagerWatch.RefusalOf(failure));
             if (search.Fault is { } fault) parts().Failed(fault);
             return notReady with { Value = reply };
         }
