@@ -1,4 +1,5 @@
 using Gache.Simulation.Access;
+using Gache.Simulation.Invariants;
 using Gache.Simulation.Redis;
 using Gache.Simulation.Shards;
 using Gache.Tests;
@@ -7,7 +8,7 @@ using static Gache.Simulation.Features;
 
 namespace Gache.Simulation.Tests;
 
-/// <summary>Worlds that use many features at once, under all faults (P6, P8, P9, P11, P13 to P16).</summary>
+/// <summary>Worlds that use many features at once, under all faults (P6, P8, P9, P11, P13 to P16, P21).</summary>
 public class MixedSeedsTests
 {
     /// <summary>A shard that grows while it has nearly all kinds of clients.</summary>
@@ -27,7 +28,7 @@ public class MixedSeedsTests
         (LargeCommands, 2, RedisCounts.Groups), (Features.SplitWrites, 2, RedisCounts.SplitWrites), (Eviction, 2, RedisCounts.Evictions),
         (Subscribers, 50, RedisCounts.Messages), (Notifications, 2, RedisCounts.Notifications), (Tracking, 2, RedisCounts.Invalidations),
         (Workers, 2, RedisCounts.Jobs), (Features.Tallies, 2, RedisCounts.Tallies), (Leases, 20, RedisCounts.FreshReads),
-        (LargeCommands, 1, RedisCounts.LongReads),
+        (LargeCommands, 1, RedisCounts.LongReads), (ColdValues, 50, PagedStores.Parked), (ColdValues, 500, PagedStores.Loaded),
     ];
 
     [Fact]

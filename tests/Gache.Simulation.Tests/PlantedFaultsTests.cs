@@ -109,7 +109,7 @@ public class PlantedFaultsTests
         >= SubscriberMissesWake and <= SettingNotAwaited => NodeCommandSeedsTests.Calm,
         LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
         TurnsInOrderOfArrival or FullQueueRefusesCommand => RedisSeedsTests.OfFloods(),
-        PartialLeafChangeLost => MixedWorld.Of(Features.ColdValues, seconds: 30) with { Faults = [] },
+        PartialLeafChangeLost => MixedWorld.Of(Features.ColdValues, seconds: 10) with { Faults = [] },
         SweepDeletesNewKeys => FlushSeedsTests.Of(Features.None) with { Faults = [] },
         MovedFlushForgotten => FlushSeedsTests.Of(Features.Shards) with { Faults = [] },
         DueItemsRemoved => RedisSeedsTests.OfLastItems,

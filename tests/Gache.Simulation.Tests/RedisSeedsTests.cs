@@ -1,5 +1,7 @@
 using Gache.Commands;
 using Gache.Replication;
+using Gache.Simulation.Faults;
+using Gache.Simulation.Invariants;
 using Gache.Simulation.Redis;
 using Xunit;
 
@@ -56,8 +58,17 @@ public class RedisSeedsTests
     }
 
     [Fact]
-    public void Jobs_that_have_left_memory_are_read_as_they_were_written() =>
-        PlayedSeeds.Play(MixedWorld.Of(Features.ColdValues | Features.Shards, seconds: 20), 1).HaveEach(20, RedisCounts.ColdJobs);
+    public void Jobs_that_have_left_memory_are_read_as_they_were_written()
+    {
+        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(MixedWorld.Of(Features.ColdValues | Features.Shards, seconds: 15), 1);
+        reports.HaveEach(20, RedisCounts.ColdJobs, RedisCounts.ColdLeaves, RedisCounts.PartialLeaves, PagedStores.Parked);
+        reports.HaveEach(2, RedisCounts.ColdValues, PagedStores.OldRecords);
+    }
+
+    [Fact]
+    public void A_scratch_file_that_fails_or_has_wrong_bytes_ends_its_node_and_loses_nothing() => PlayedSeeds
+        .Play(MixedWorld.Of(Features.ColdValues | Features.Workers, seconds: 15) with { Faults = [FaultKind.DiskError] }, 1)
+        .HaveEach(1, PagedStores.Failures);
 
     /// <summary>Returns a world without faults, whose gates and queues are far too small for its clients.</summary>
     internal static WorldOptions OfFloods(Features layout = Features.None) => MixedWorld.Of(layout, seconds: 10) with

@@ -224,7 +224,6 @@ public sealed class World
     /// <summary>Adds to one of <see cref="WorldReport.Counts"/>.</summary>
     internal void Count(string name, int more = 1) => counts[name] = counts.GetValueOrDefault(name) + more;
 
-    internal void Max(string name, int value) => counts[name] = Math.Max(counts.GetValueOrDefault(name), value); // TEMP
     /// <summary>Adds a machine that is switched off. It has new addresses, unless it takes the name of one that is gone.</summary>
     internal Machine AddMachine(SimulatedShard shard, string? name = null)
     {
@@ -450,6 +449,7 @@ public sealed class World
             return;
         }
 
+        paged?.CheckAtRest();
         foreach (WatchingClient watcher in watchers) watcher.Judge(Changes!);
         foreach (Ledger ledger in ledgers) violation ??= ledger.Check();
         violation ??= HistoryChecker.Check(History.Operations, isOneShard: !IsCluster, History.Losses);

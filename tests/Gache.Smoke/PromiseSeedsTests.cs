@@ -37,10 +37,6 @@ public sealed class PromiseSeedsTests(ITestOutputHelper output)
     public void P10_A_full_cache_stays_within_its_memory() => Play(MixedWorld.Of(Features.Eviction | Features.Tallies));
 
     [Fact]
-    public void P10_Jobs_that_have_left_memory_are_read_as_they_were_written() =>
-        Assert.Contains(RedisCounts.ColdJobs, Play(MixedWorld.Of(Features.ColdValues, seconds: 10)).Counts);
-
-    [Fact]
     public void P13_Nobody_uses_a_key_without_the_permission() => Play(MixedWorld.Of(Features.Users));
 
     [Fact]
@@ -75,6 +71,10 @@ public sealed class PromiseSeedsTests(ITestOutputHelper output)
     [Fact]
     public void P20_Long_reads_run_at_followers() =>
         Assert.Contains(RedisCounts.LongReads, Play(MixedWorld.Of(Features.LargeCommands, seconds: 10)).Counts);
+
+    [Fact]
+    public void P21_Jobs_and_sessions_that_have_left_memory_are_read_as_they_were_written() =>
+        Assert.Contains(RedisCounts.PartialLeaves, Play(MixedWorld.Of(Features.ColdValues, seconds: 10)).Counts);
 
     private static WorldOptions OneShard(params FaultKind[] faults) =>
         new() { Machines = 3, Duration = TimeSpan.FromMinutes(4), Faults = faults };

@@ -23,6 +23,16 @@ internal sealed class PagedStores(World world)
         world.Count(Parked, (int)(now.Parked - before.Parked));
         world.Count(Loaded, (int)(now.Loaded - before.Loaded));
         if (store.Table.Capture?.Preimages.Records.ColdBytes > 0) world.Count(OldRecords);
-        world.Max("max KiB", (int)(pager.MovableBytes >> 10)); world.Max("data KiB", (int)(store.DataBytes >> 10)); world.Max("blocking", (int)pager.BlockingReads); // TEMP
+    }
+
+    /// <summary>Checks the memory of all members. Call this when no client is left, and no fault.</summary>
+    /// <remarks>The tables of an empty store take the whole budget here, so leaves and values should have an eighth of it.</remarks>
+    public void CheckAtRest()
+    {
+        foreach (SimulatedNode? run in world.Machines.Where(static machine => machine.IsUp).Select(static machine => machine.Run))
+        {
+            if (run is { Replica.IsLoading: false, Store.Pager: { Failure: null } pager } && pager.MovableBytes > pager.BudgetBytes / 2)
+                world.Fail(new("data stays in memory", $"{run.Process.Name} has {pager.MovableBytes} of {pager.BudgetBytes} bytes"));
+        }
     }
 }
