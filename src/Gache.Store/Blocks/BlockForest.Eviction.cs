@@ -59,8 +59,15 @@ internal sealed unsafe partial class BlockForest
     {
         ref nint link = ref LinkTo(note.Tree, note.Key, out _);
         if (link == 0 || LeafLink.IsCold(link) || LeafLink.IsWhole(link) != isTrial) return;
-        uint used = LeafLink.BlockOf(link).Used32;
-        Reduce(ref link, used | note.Kept, isTrial ? used & note.Kept : used);
+        ref uint used = ref LeafLink.BlockOf(link).Used32;
+        if ((used & Block.WholeBit) == 0) Reduce(ref link, used | note.Kept, isTrial ? used & note.Kept : used);
+        else if (!note.IsSecondTrial)
+        {
+            // The use for which the leaf was read says nothing. It stays whole only if another one follows.
+            used &= ~Block.WholeBit;
+            pager.Clock.BeginTrial(note with { IsSecondTrial = true });
+        }
+
         SettleBlocks();
     }
 
@@ -100,7 +107,7 @@ internal sealed unsafe partial class BlockForest
         Block leaf = LeafLink.BlockOf(link);
         leaf.Used32 = used;
         if (!TryWrapValues(leaf, keep) || pager.Clock.SparesLeaves) return false;
-        if (keep != 0 && !(TakesPartialLeaves && Trees.IsOfKeys(leaf.Slot))) return false;
+        if ((keep & Block.WholeBit) != 0 || (keep != 0 && !(TakesPartialLeaves && Trees.IsOfKeys(leaf.Slot)))) return false;
         (int count, int bytes) = (0, Block.HeadBytes);
         for (int i = 0; keep != 0 && i < leaf.Count; i++)
         {

@@ -40,7 +40,7 @@ internal sealed unsafe partial class BlockForest
 
         Block leaf = LeafLink.BlockOf(link);
         int found = BlockSearch.Find(leaf, key, Fingerprint(key));
-        if (found < 0 && addedBytes is not null && Trees.IsOfItems(tree)) leaf.Use();
+        if (!leaf.IsPartial && (found < 0 || addedBytes == int.MaxValue)) leaf.UseWhole();
         return found < 0 ? null : leaf.Use(found)[found];
 
         bool Suffices(nint part, ReadOnlySpan<byte> wanted)

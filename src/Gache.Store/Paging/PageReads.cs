@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 
 namespace Gache.Store.Paging;
@@ -8,6 +9,9 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
     private readonly Dictionary<long, PageRead> byUnit = [];
     private readonly LinkedList<PageRead> begun = new();
     private readonly LinkedList<PageRead> queued = new(); // they wait for memory
+    private readonly ConcurrentQueue<PageRead> urgent = new();
+    private readonly ConcurrentQueue<PageRead> others = new();
+    private Action? readNext;
     private long step;
 
     /// <summary>The memory of the buffers, in bytes.</summary>
@@ -19,16 +23,24 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
     /// <summary>Returns the read of a place, and begins it if need be.</summary>
     /// <param name="place">The place.</param>
     /// <param name="isGuess">True if nobody waits for it yet.</param>
-    /// <param name="mayQueue">False to leave the read out if the buffers are full. The result is null then.</param>
-    public PageJob? Begin(Place place, bool isGuess, bool mayQueue)
+    /// <param name="isFirst">
+    /// True for the first read that some work waits for. It goes before the others, so a client that needs one read does not wait for one
+    /// that needs thousands. Any other read is left out if the buffers are full, and the result is null.
+    /// </param>
+    public PageJob? Begin(Place place, bool isGuess, bool isFirst)
     {
         if (!byUnit.TryGetValue(place.Unit, out PageRead? read))
         {
-            bool hasRoom = queued.Count == 0 && TryMakeRoom(place.Bytes, isGuess);
-            if (!hasRoom && !mayQueue) return null;
-            byUnit[place.Unit] = read = new PageRead(places.FileOf(place), place);
+            bool hasRoom = queued.Count == 0 && TryMakeRoom(place.Bytes, isGuess, isFirst);
+            if (!hasRoom && !isFirst) return null;
+            byUnit[place.Unit] = read = new PageRead(places.FileOf(place), place) { IsUrgent = isFirst };
             if (hasRoom) Start(read);
             else queued.AddLast(read.Node);
+        }
+        else if (isFirst && read is { IsUrgent: false, IsDone: false })
+        {
+            read.IsUrgent = true;
+            Queue(read);
         }
 
         if (!isGuess) read.DoneInStep = long.MaxValue;
@@ -85,7 +97,7 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
     public void EndStep()
     {
         step++;
-        while (queued.First?.Value is { } next && TryMakeRoom(next.Place.Bytes, isGuess: false))
+        while (queued.First?.Value is { } next && TryMakeRoom(next.Place.Bytes, isGuess: false, isFirst: true))
         {
             queued.RemoveFirst();
             Start(next);
@@ -110,10 +122,11 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
         foreach (PageRead read in (PageRead[])[.. byUnit.Values]) Drop(read);
     }
 
-    private bool TryMakeRoom(int bytes, bool isGuess)
+    private bool TryMakeRoom(int bytes, bool isGuess, bool isFirst)
     {
         if (isGuess && bytes > pager.Sizes.ReadBytes / 4) return false;
-        while (Bytes + bytes > pager.Sizes.ReadBytes && begun.First?.Value is { } oldest)
+        long maxBytes = isFirst ? pager.Sizes.ReadBytes : pager.Sizes.ReadBytes / 8 * 7;
+        while (Bytes + bytes > maxBytes && begun.First?.Value is { } oldest)
         {
             if (!oldest.IsDone || (isGuess && !oldest.IsOld)) return false;
             if (oldest.DoneInStep == long.MaxValue) NoteDone();
@@ -135,7 +148,16 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
         begun.AddLast(read.Node);
         (Bytes, Count) = (Bytes + read.Place.Bytes, Count + 1);
         if (read.IsDone || read.TryReadCached()) read.Skip();
-        else pager.Run(read.Run);
+        else Queue(read);
+    }
+
+    private void Queue(PageRead read)
+    {
+        (read.IsUrgent ? urgent : others).Enqueue(read);
+        pager.Run(readNext ??= () =>
+        {
+            if (urgent.TryDequeue(out PageRead? next) || others.TryDequeue(out next)) next.Run();
+        });
     }
 
     private void Drop(PageRead read)
@@ -161,6 +183,8 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
 
         /// <summary>The step in which the read was first seen to be done; the greatest value before that, and the least for a guess.</summary>
         public long DoneInStep { get; set; } = long.MinValue;
+
+        public bool IsUrgent { get; set; }
 
         public bool IsOld { get; set; }
 

@@ -163,4 +163,5 @@ internal sealed class PagerClock(Pager pager)
 /// <param name="Tree">Its tree.</param>
 /// <param name="Key">A key that leads to it.</param>
 /// <param name="Kept">A bit for each record that should stay in memory.</param>
-internal readonly record struct LeafNote(BlockForest Forest, int Tree, byte[] Key, uint Kept);
+/// <param name="IsSecondTrial">True if its trial was extended.</param>
+internal readonly record struct LeafNote(BlockForest Forest, int Tree, byte[] Key, uint Kept, bool IsSecondTrial = false);
