@@ -1,6 +1,7 @@
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Store.Effects;
+using Gache.Store.Paging;
 
 namespace Gache.Replication.Tests.Replicas;
 
@@ -40,7 +41,16 @@ internal sealed class OneCommand : StoreRequest
     public override bool Run(AppliedKeys keys, Refusal? noSpace)
     {
         keys.BeginCommand(0, null);
-        result = run(keys);
+        try
+        {
+            using PagerMode refusing = keys.RefuseColdData();
+            result = run(keys);
+        }
+        catch (ColdDataException cold)
+        {
+            keys.Refuse(cold);
+        }
+
         End = keys.EndCommand(out _);
         return End != CommandEnd.EntryFull;
     }

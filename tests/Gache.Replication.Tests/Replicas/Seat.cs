@@ -21,6 +21,7 @@ internal sealed class Seat(Room room, string name) : IBackground
 
     private readonly Queue<Action> background = new();
     private readonly Queue<Action> handedOver = new(); // to "another thread", which would go on beside the test's
+    private readonly Queue<Action> diskWork = new();
     private ReplicaStart? start;
     private int ticksPassed;
     private int ticksAsleep;
@@ -28,6 +29,9 @@ internal sealed class Seat(Room room, string name) : IBackground
 
     /// <summary>True while work that the replica gives to other threads must wait.</summary>
     public bool HoldsOtherThreads { get; set; }
+
+    /// <summary>True while the reads and writes of scratch files must wait.</summary>
+    public bool HoldsScratch { get; set; }
 
     public string RaftAddress { get; set; } = $"{name}:7000";
 
@@ -158,6 +162,7 @@ internal sealed class Seat(Room room, string name) : IBackground
             HandOver = handedOver.Enqueue, Logger = NullLogger.Instance, Options = Options, End = how => End = how,
             RememberMute = term => Data.WriteMute(who.Node, term), MuteSinceTerm = Data.ReadMute(who.Node), SilentBecause = start.SilentBecause,
             RememberMembers = known => MembersFile.Write(Data, who.Node, known), FindMissingFile = start.Log.FindMissing,
+            RunDiskWork = diskWork.Enqueue,
             Clock = ClockFile.Read(Data, who.Node), RememberClock = note => ClockFile.Write(Data, who.Node, note),
         });
         (ticksPassed, ticksAsleep) = (0, 1);
@@ -189,11 +194,13 @@ internal sealed class Seat(Room room, string name) : IBackground
     public void Kill()
     {
         Disk.Kill();
+        if (Store.Pager.IsActive) _ = Replica.Gather(); // no step may follow, although the store wakes those who await its reads
         start!.Store.Dispose();
         start = null;
         HoldsLog = false;
         background.Clear();
         handedOver.Clear();
+        diskWork.Clear();
         room.Disconnected(this);
     }
 
@@ -207,6 +214,12 @@ internal sealed class Seat(Room room, string name) : IBackground
         while (IsUp && !HoldsOtherThreads && handedOver.TryDequeue(out Action? next))
         {
             next();
+            worked = true;
+        }
+
+        while (IsUp && !HoldsScratch && diskWork.TryDequeue(out Action? job))
+        {
+            job();
             worked = true;
         }
 
