@@ -36,6 +36,7 @@ internal static class OptionTexts
     }
 
     /// <summary>Returns a node's options with the defaults of its cluster filled in. Such a default equals the explicit value.</summary>
+    /// <remarks>Such a cluster has feature level 11, so the list of <c>--overflow</c> does not count.</remarks>
     public static SharedOptions InForce(SharedOptions told, KeptDefaults? kept)
     {
         if (kept is null) return told;
@@ -47,8 +48,9 @@ internal static class OptionTexts
             Routing = values.RoutingInForce,
             AllowsFlush = values.MayFlush,
         });
-        return SharedOptions.Of(told.Pairs().Select(pair =>
-            pair.Name == ClusterOption.Downtime.Name && values.CountsDowntime is null ? (pair.Name, "not set")
+        return SharedOptions.Of(told.Pairs().Where(static pair => pair.Name != ClusterOption.Overflow.Name + ChecksumEnding).Select(pair =>
+            pair.Name == ClusterOption.Overflow.Name ? (pair.Name, pair.Value == ClusterOption.Overflow.Default ? "off" : "on")
+            : pair.Name == ClusterOption.Downtime.Name && values.CountsDowntime is null ? (pair.Name, "not set")
             : ClusterOption.WithClusterDefault.Any(option => option.Name == pair.Name) ? (pair.Name, filled.ValueOf(pair.Name)!)
             : pair));
     }

@@ -87,8 +87,10 @@ public sealed record ReplicaStart(
         catch (LogDamagedException damage) when (MembersFile.Read(folder, identity.Node) is { } known
             && known.HasOtherVoters(identity.Node))
         {
-            return Silent(
-                files, folder, identity, logOptions, new SnapshotMeta(1, 0, known.Configuration), known.Term, raftOptions, random) with
+            ReplicaStart silent = Silent(
+                files, folder, identity, logOptions, new SnapshotMeta(1, 0, known.Configuration), known.Term, raftOptions, random);
+            if (replica is not null) PagerWatch.Prepare(silent.Store, folder.ScratchOf(identity.Node, time), replica);
+            return silent with
             {
                 SilentBecause = string.Create(CultureInfo.InvariantCulture, $"{damage.File} cannot be read at offset {damage.Offset}"),
             };

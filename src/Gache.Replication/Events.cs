@@ -107,6 +107,15 @@ internal static partial class Events
     [LoggerMessage(EventId = 124, Level = LogLevel.Warning, Message = "sending the snapshot at index {Index} to {Follower}, although no majority confirmed its checksum. Without this snapshot the shard cannot commit")]
     public static partial void SendsUnconfirmed(this ILogger log, ulong index, NodeId follower);
 
+    [LoggerMessage(EventId = 200, Level = LogLevel.Information,
+        Message = "the data exceeds --max-memory {Limit}, so the keys and items that are least used go to disk")]
+    public static partial void ExceedsMemory(this ILogger log, string limit);
+
+    [LoggerMessage(EventId = 201, Level = LogLevel.Warning,
+        Message = "the data exceeds --max-memory {Limit}, but the data directory is in memory (tmpfs), so data that goes there frees "
+            + "none. Move the directory to a disk, or remove --overflow and --max-data")]
+    public static partial void ExceedsMemoryWithoutDisk(this ILogger log, string limit);
+
     [LoggerMessage(EventId = 191, Level = LogLevel.Information,
         Message = "the store has reached 80 % of --max-memory, so the least recently used keys that match --evict {Keys} are evicted")]
     public static partial void Evicts(this ILogger log, CacheKeys keys);

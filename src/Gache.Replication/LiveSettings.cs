@@ -39,6 +39,9 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     public bool MayEvict =>
         !EvictsOnlyAtSetLimit || (known.Cluster.ValueOf(SettingId.MaxStoreBytes) is { } bytes ? bytes > 0 : HasLimitOption);
 
+    /// <summary>True if an option gives the data a limit of its own. The cluster may keep <c>--overflow</c> for its data.</summary>
+    public bool MayOverflow { get; private set; } = given.Overflow is not null || given.MaxDataBytes is not null;
+
     /// <summary>The values in force.</summary>
     public SettingValues Values => values;
 
@@ -149,6 +152,7 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
         ClusterSettings inForce = assumed is not null && cluster.Kept is null ? cluster.Merge(assumed) : cluster;
         SettingValues options = Own.In(inForce);
         values = options.With(inForce) with { MaxStoreBytes = StoreLimitOf(cluster) };
+        MayOverflow = values.MaxDataBytes is not null || (values.Overflow ?? ClusterOption.OverflowIn(cluster)) is not null;
         applications = applications.After(cluster); // first, so that no refused write can follow the setting in the log
         known = new ShardSettings(cluster, options.Events);
         if (values.MaxCommandTime > LongestCommandTime) LongestCommandTime = values.MaxCommandTime;

@@ -107,6 +107,10 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
     public static Refusal WouldPassLimit { get; } =
         new(RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-memory");
 
+    /// <summary>The same, if the data has a limit of its own.</summary>
+    public static Refusal WouldPassDataLimit { get; } =
+        new(RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-data");
+
     /// <summary>The refusal of a write that grows the data while a drain needs the rest of a disk.</summary>
     public static Refusal BacklogDiskFull { get; } = new(
         RefusalCode.DiskFull,

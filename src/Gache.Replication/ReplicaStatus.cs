@@ -83,7 +83,7 @@ public sealed record ReplicaStatus
         Members = [], FirstIndex = 1, LastIndex = 0, DurableIndex = 0, CommitIndex = 0, AppliedIndex = 0, SnapshotIndex = 0,
         ShardCommitIndex = 0, ShardCommitIndexSecondAgo = null, HasCaughtUp = false, IsLoading = false,
         Revision = 0, KeyCount = 0,
-        StoreBytes = 0, MaxStoreBytes = maxStoreBytes, QueuedRequests = 0,
+        StoreBytes = 0, MaxStoreBytes = maxStoreBytes, MaxMemoryBytes = maxStoreBytes, QueuedRequests = 0,
         Alarms = [new Alarm(AlarmCode.NoShard, why)], MayServe = false, HasRoomForSlots = false,
     };
 
@@ -193,14 +193,14 @@ public sealed record ReplicaStatus
     /// <summary>The prefixes of the keys that the search indexes take.</summary>
     public IReadOnlyList<byte[]> IndexedPrefixes { get; init; } = [];
 
-    /// <summary>The large values of the keys in <c>--overflow</c>, in bytes. They are no part of <see cref="StoreBytes"/>.</summary>
-    public long OverflowBytes { get; init; }
+    /// <summary>The size of all data, in bytes. It exceeds <see cref="StoreBytes"/> only below feature level 11.</summary>
+    public long DataBytes { get; init; }
 
-    /// <summary>The values that are only on disk, in bytes.</summary>
-    public long ColdBytes { get; init; }
+    /// <summary>The figures of memory and disk.</summary>
+    public PagingStatus Paging { get; init; }
 
-    /// <summary>The number of such values that requests have waited for.</summary>
-    public long ColdReads { get; init; }
+    /// <summary>The memory of the store, in bytes: <c>--max-memory</c>.</summary>
+    public long MaxMemoryBytes { get; init; }
 
     /// <summary>The present limit of the search indexes, in bytes. It falls when other data grows.</summary>
     public long MaxIndexBytes { get; init; }
@@ -277,10 +277,10 @@ public sealed record ReplicaStatus
     /// <summary>The highest epoch of the slots that are served here.</summary>
     public ulong SlotEpoch { get; init; } = 1;
 
-    /// <summary>The memory that the store takes, in bytes.</summary>
+    /// <summary>The size that counts against <see cref="MaxStoreBytes"/>, in bytes.</summary>
     public required long StoreBytes { get; init; }
 
-    /// <summary>The limit on the store's memory that is in force, in bytes.</summary>
+    /// <summary>The limit of the data, in bytes. It is an estimate if only the disk bounds the data.</summary>
     public required long MaxStoreBytes { get; init; }
 
     /// <summary>The free disk space at the data folder when it was last checked, in bytes.</summary>
@@ -315,3 +315,16 @@ public sealed record ReplicaStatus
     /// <summary>Returns true if one of <see cref="Alarms"/> has this code.</summary>
     public bool Has(AlarmCode code) => Alarms.Any(alarm => alarm.Code == code);
 }
+
+/// <summary>Says how much data a replica has in memory and on disk, and how often that has made requests wait.</summary>
+/// <param name="ResidentBytes">The memory that the store uses.</param>
+/// <param name="PinnedBytes">The part of it that cannot go to disk.</param>
+/// <param name="OverflowBytes">The data that the options let go to disk, wherever it is now.</param>
+/// <param name="ColdBytes">The data that is only on disk.</param>
+/// <param name="FileBytes">The size of the scratch files.</param>
+/// <param name="DiskReads">The number of reads from those files.</param>
+/// <param name="DiskWaits">The number of commands that have waited for such a read.</param>
+/// <param name="HitRatio">The share of the recent commands that have not waited, from 0 to 1.</param>
+public readonly record struct PagingStatus(
+    long ResidentBytes, long PinnedBytes, long OverflowBytes, long ColdBytes, long FileBytes, long DiskReads, long DiskWaits,
+    double HitRatio);

@@ -5,6 +5,7 @@ using Gache.Replication.Apply;
 using Gache.Replication.Checksums;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
+using Gache.Replication.Paging;
 using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -43,6 +44,7 @@ internal sealed class StatusSource(
 
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
+    private readonly HitRatio hits = new(state);
     private readonly HashSet<NodeId> connectedPeers = [];
     private (long ExpiredKeys, long PeakBytes) totals;
     private (ulong Revision, long Keys, long Bytes, uint Level) figures;
@@ -52,15 +54,18 @@ internal sealed class StatusSource(
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
     private (Alarm[] Alarms, bool IsAtLimit, string Prefixes, string Applications) backlog = ([], false, "", "");
-    private (long ListedBytes, long ColdBytes, long Reads) overflow;
+    private (long DataBytes, PagingStatus Status) paging;
+    private string? pinnedText; // null while the parts that cannot be paged are far from their limit
     private (Alarm? Alarm, long LimitBytes) indexSpace;
     private long? leaderLostTick; // when this replica noticed the loss, so a pause of its process does not count
     private (ulong Term, ShardSpace Space) heard;
 
     /// <summary>The space of the shard as this node sees it by itself.</summary>
-    public ShardSpace OwnSpace => new(space.MemoryBoundBytes, isMemoryFull, space.IsLow);
+    public ShardSpace OwnSpace => new(space.DataBoundBytes, isMemoryFull, space.IsLow);
 
     private ShardSpace SpaceOfShard => !state.IsLeader && heard.Term == core.Term && heard.Space.LimitBytes > 0 ? heard.Space : OwnSpace;
+
+    private long MaxMemoryBytes => space.OwnLimitBytes < space.OwnMemoryBytes ? space.OwnMemoryBytes : space.MemoryBoundBytes;
 
     /// <summary>True if the shard runs below the oldest level, and its leader has a program that does not raise it.</summary>
     private bool FollowsOldLeader =>
@@ -84,13 +89,14 @@ internal sealed class StatusSource(
     {
         if (!state.IsLoading && !loan.IsOut) // otherwise another thread owns the store
         {
-            totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
-            figures = (store.Revision, store.UserKeyCount, store.Bytes, store.FeatureLevel);
+            totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, space.Data.UsedBytes));
+            figures = (store.Revision, store.UserKeyCount, space.Data.UsedBytes, store.FeatureLevel);
+            pinnedText = !space.IsDataTightest && space.TakenBytes >= space.MemoryBoundBytes / 100 * 85 ? space.DescribePinned() : null;
             isMemoryFull = space.IsFull && state.Evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
-            (string prefixes, string largest) = space.Backlog.Look(isLow: IsMemoryLow(store.Bytes, SpaceOfShard));
+            (string prefixes, string largest) = space.Backlog.Look(isLow: IsMemoryLow(figures.Bytes, SpaceOfShard));
             backlog = (space.Backlog.DescribeAlarms(), space.Backlog.IsAtLimit, prefixes, largest);
             indexSpace = (space.Indexes.Alarm, Math.Min(space.Indexes.LimitBytes, space.MemoryBoundBytes));
-            overflow = (0, store.ColdBytes, store.Pager.BlockingReads);
+            paging = (figures.Bytes + store.ListedBytes, DescribePaging());
             (databases, applications) = (store.DatabaseSizes(), store.ApplicationSizes());
             quotaAlarm = QuotaAlarm.Of(state, applications);
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
@@ -158,10 +164,10 @@ internal sealed class StatusSource(
             ExpiredKeys = totals.ExpiredKeys,
             PeakStoreBytes = totals.PeakBytes,
             StoreBytes = figures.Bytes,
-            OverflowBytes = overflow.ListedBytes,
-            ColdBytes = overflow.ColdBytes,
-            ColdReads = overflow.Reads,
-            MaxStoreBytes = space.MemoryBoundBytes,
+            DataBytes = paging.DataBytes,
+            Paging = paging.Status,
+            MaxStoreBytes = space.ShownLimitBytes,
+            MaxMemoryBytes = MaxMemoryBytes,
             KeptAnswers = space.Answers.Count,
             MaxKeptAnswers = space.Answers.Limit,
             FreeDiskBytes = space.FreeBytes,
@@ -178,6 +184,10 @@ internal sealed class StatusSource(
                 && !FollowsOldLeader && !members.SecondVoter.IsAwaited,
         };
     }
+
+    /// <summary>Returns a status with the present limits.</summary>
+    public ReplicaStatus WithLimits(ReplicaStatus status) =>
+        status with { MaxStoreBytes = space.ShownLimitBytes, MaxMemoryBytes = MaxMemoryBytes };
 
     /// <summary>Does the work of <see cref="Replica.CountCopiesAsync"/>.</summary>
     public EntryCopies? CountCopies(ulong index)
@@ -200,6 +210,17 @@ internal sealed class StatusSource(
                 .OrderBy(static one => one.IsVoter).ThenBy(static one => one.Priority).ThenByDescending(static one => one.Node)
                 .Select(static one => one.ApiAddress),
         ];
+    }
+
+    private PagingStatus DescribePaging()
+    {
+        long coldBytes = store.Pager.IsInUse ? store.ColdBytes : 0;
+        long overflowBytes = !space.Data.IsPaged ? store.ListedBytes
+            : space.Data.MayExceed(space.MemoryBoundBytes) ? Math.Max(coldBytes, store.Bytes - store.PinnedBytes)
+            : coldBytes;
+        return new PagingStatus(
+            store.ResidentBytes, store.PinnedBytes, overflowBytes, coldBytes, store.Pager.FileBytes, store.Pager.ReadCount,
+            state.Counters.DiskWaits + store.Pager.BlockingReads, hits.Measure());
     }
 
     private ulong HighestEpoch()
@@ -336,23 +357,33 @@ internal sealed class StatusSource(
         bool WaitsLong(Member learner) => members.Peers.ProcessOf(learner.Id) is { IsSpare: true };
     }
 
-    private static bool IsMemoryLow(long usedBytes, ShardSpace shard) => shard.IsMemoryFull || usedBytes >= shard.LimitBytes / 100 * 85;
+    private bool IsMemoryLow(long usedBytes, ShardSpace shard) =>
+        shard.IsMemoryFull || pinnedText is not null || usedBytes >= shard.LimitBytes / 100 * 85;
 
     private Alarm? DescribeMemory(long usedBytes, ShardSpace shard)
     {
         if (!IsMemoryLow(usedBytes, shard)) return null;
-        string limit = ByteSize.Describe(shard.LimitBytes);
+        if (pinnedText is not null || shard.LimitBytes == DataLimit.OnlyDisk)
+        {
+            string cause = $"{pinnedText ?? "the memory of a voter is too small for the data"}. Delete keys, or raise --max-memory";
+            return shard.IsMemoryFull
+                ? new Alarm(AlarmCode.MemoryFull, $"writes are refused now if they grow the largest keys: {cause}")
+                : new Alarm(AlarmCode.MemoryLow, $"writes will soon be refused: {cause}");
+        }
+
+        (string kind, string option) = space.Data.SeparateBytes is null ? ("memory", "--max-memory") : ("data", "--max-data");
+        string limit = $"{kind} limit of {ByteSize.Describe(shard.LimitBytes)}";
         string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
         string ofIndexes = store.Indexes?.Bytes is > 0 and long bytes ? $"Search indexes use {ByteSize.Describe(bytes)}. " : "";
         if (ofIndexes.Length > 0 && !shard.IsMemoryFull) ofIndexes += "Writes that grow indexed keys may fail from 90 % on. ";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,
-                $"writes are refused now: the store has reached its memory limit of {limit}. "
-                + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise --max-memory with CONFIG SET maxmemory")
+                $"writes are refused now: the store has reached its {limit}. "
+                + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise {option} with CONFIG SET maxmemory")
             : new Alarm(
                 AlarmCode.MemoryLow,
-                $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its memory limit of {limit}. "
-                + $"{ofIndexes}Writes will fail at the limit. Delete keys, or raise --max-memory with CONFIG SET maxmemory");
+                $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its {limit}. "
+                + $"{ofIndexes}Writes will fail at the limit. Delete keys, or raise {option} with CONFIG SET maxmemory");
     }
 }

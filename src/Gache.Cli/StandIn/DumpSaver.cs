@@ -42,12 +42,12 @@ internal sealed class DumpSaver(RedisFolder folder, FolderHandover? handover, Ti
         var dump = new StoreDump(shard.Status.Shard, OpenSpool, cancel);
         if (request.Kind == SaveKind.WhileServing)
         {
-            long storeBytes = shard.Status.StoreBytes + shard.Status.OverflowBytes;
+            long storeBytes = shard.Status.DataBytes;
             long freeBytes = new DriveInfo(folder.Dir).AvailableFreeSpace - ReservedDiskBytes;
             if (handover is not null && freeBytes < storeBytes)
                 throw new IOException($"the disk of {folder.Dir} has too little free space");
             using FileStream spool = OpenSpool();
-            bool hasSpace = freeBytes > (3 * storeBytes) + shard.Status.OverflowBytes;
+            bool hasSpace = freeBytes > (3 * storeBytes) + shard.Status.Paging.ColdBytes;
             if (hasSpace && await CopyAsync(shard, spool, request, cancel).ConfigureAwait(false) is { } revision)
             {
                 var scratch = new ScratchSpace(RealFileSystem.Instance, SpoolFolder)
@@ -90,7 +90,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderHandover? handover, Ti
     }
 
     /// <summary>Returns the memory that a save may take for old records, and later for large values.</summary>
-    private static long SpareBytesOf(IShard shard) => Math.Min(shard.Status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax);
+    private static long SpareBytesOf(IShard shard) => Math.Min(shard.Status.MaxMemoryBytes / 16, SnapshotCapture.DefaultPreimageBytesMax);
 
     private static T Seen<T>(Inspected<T> result) => result.Refusal is { } refusal ? throw new IOException(refusal.Detail) : result.Seen!;
 

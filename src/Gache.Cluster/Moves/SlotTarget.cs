@@ -69,10 +69,10 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
             ? "the source shard was declared lost"
             : null;
 
-    /// <summary>A backlog takes disk space in the log and in a snapshot. Then the next snapshot and the log of a drain must fit.</summary>
+    /// <summary>A backlog takes disk space in the log, a snapshot and scratch files. The next snapshot and a drain must fit, too.</summary>
     private static bool HasDiskFor(ReplicaStatus status, long backlogBytes) =>
         backlogBytes == 0
-        || status.FreeDiskBytes + status.PastBytes > (4 * backlogBytes) + (2 * (status.StoreBytes + status.OverflowBytes));
+        || status.FreeDiskBytes + status.PastBytes > (5 * backlogBytes) + (2 * status.DataBytes);
 
     private Task<MoveAnswer> CarryOutAsync(Convoy convoy, SlotCommand command, ReadOnlyMemory<byte> body) => command.Kind switch
     {

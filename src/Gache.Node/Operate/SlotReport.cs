@@ -29,7 +29,7 @@ internal sealed record SlotReport(uint FeatureLevel, long StoreBytes, long MaxSt
 
     /// <summary>Reads the facts from a store, at a store time.</summary>
     public static SlotReport Of(KeyValueStore store, ulong time, long maxStoreBytes) => new(
-        store.FeatureLevel, store.Bytes - store.PreimageBytes, maxStoreBytes, store.Reads is not null, store.EstimateSlotBytes(),
+        store.FeatureLevel, store.UsedBytes - store.UsedPreimageBytes, maxStoreBytes, store.Reads is not null, store.EstimateSlotBytes(),
         store.Links.All(time))
     {
         Indexes = (store.Indexes?.Bytes ?? 0, Math.Min(store.Indexes?.MaxBytes ?? long.MaxValue, maxStoreBytes)),

@@ -33,7 +33,7 @@ internal enum NodeQuestion : byte
     /// <summary>Lets the counters of INFO begin at zero.</summary>
     ResetStatistics = 18,
 
-    /// <summary>Asks whether the node could hold the values of <c>--overflow</c> in memory.</summary>
+    /// <summary>Asks whether the node could hold its data without <c>--overflow</c>.</summary>
     OverflowFits = 19,
 
     /// <summary>Returns hot and large keys, commands and clients, and keeps the node sampling.</summary>

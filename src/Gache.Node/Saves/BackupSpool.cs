@@ -35,7 +35,7 @@ internal sealed class BackupSpool(Func<IFile>? create, Func<ReplicaStatus> statu
 
     /// <summary>Returns the disk space that a node's log and its next snapshot do not need, in bytes. It may be negative.</summary>
     public static long SpareBytesOf(ReplicaStatus status) =>
-        status.FreeDiskBytes - ReservedBytes - ((status.StoreBytes + status.OverflowBytes) / 8 * 9);
+        status.FreeDiskBytes - ReservedBytes - (status.DataBytes / 8 * 9);
 
     /// <summary>Appends a page. Call this only if <see cref="HasSpace"/> is true.</summary>
     /// <exception cref="FileFailedException">The disk failed or is full.</exception>

@@ -7,7 +7,7 @@ using Gache.Store.WriteLimits;
 
 namespace Gache.Node.Settings;
 
-/// <summary>Refuses a shorter list of <c>--overflow</c> while memory cannot hold the listed values.</summary>
+/// <summary>Keeps <c>--overflow</c> on while the data needs it. Below feature level 11 it also refuses a shorter list.</summary>
 /// <remarks>It is both ends of <see cref="NodeQuestion.OverflowFits"/>. The reply is one byte: 1 if the node has that memory.</remarks>
 internal sealed class OverflowChange
 {
@@ -23,11 +23,11 @@ internal sealed class OverflowChange
         nodes.ReplyTo(NodeQuestion.OverflowFits, _ => new[] { shard()?.Status is { } status && !Fits(status) ? (byte)0 : (byte)1 });
     }
 
-    /// <summary>The alarm of a node whose own option is shorter than the list in force; else null.</summary>
+    /// <summary>The alarm of a node that lacks the option in force; else null.</summary>
     public Alarm? Alarm => whyKept is null ? null : new Alarm(
         AlarmCode.OptionInherited,
-        $"the cluster keeps --overflow {ClusterOption.OverflowIn(live.Known.Cluster)}, although this node's list is shorter: {whyKept}. "
-        + "Add the option again, or let the workers drain the queues")
+        $"the cluster keeps --overflow{DescribeList()}, although this node was started without it: {whyKept}. "
+        + "Add the option again, or delete keys")
     { Subject = ClusterOption.Overflow.Name };
 
     /// <summary>Returns why these changes of the cluster's settings must not be made; null if they may.</summary>
@@ -35,11 +35,14 @@ internal sealed class OverflowChange
     {
         ClusterSettings known = live.Known.Cluster;
         CacheKeys? present = ClusterOption.OverflowIn(known);
-        if (present is null || present.IsWithin(ClusterOption.OverflowIn(known.WithAll(changes, date: 0)))) return null;
+        ClusterSettings changed = known.WithAll(changes, date: 0);
+        CacheKeys? wanted = ClusterOption.OverflowIn(changed);
+        if (present is null || present.IsWithin(wanted)) return null;
+        if (known.Kept is not null && (wanted is not null || live.Own.In(changed).With(changed).MaxDataBytes is not null)) return null;
         if (router.Cluster?.Unreachable().Count > 0) return "a shard that may have a backlog does not answer";
         NodeReply[] replies = await nodes.AskAsync(NodeQuestion.OverflowFits, default, AllNodes.Timeout / 2).ConfigureAwait(false);
         return replies.Where(static reply => reply.Body.Span is not [1])
-            .Select(static reply => $"the values of the listed keys may not fit into the memory of the node at {reply.Node}")
+            .Select(static reply => $"the data may not fit into the memory of the node at {reply.Node}")
             .FirstOrDefault();
     }
 
@@ -53,9 +56,11 @@ internal sealed class OverflowChange
         return whyKept is not null;
     }
 
+    private string DescribeList() =>
+        live.Known.Cluster.Kept is null && ClusterOption.OverflowIn(live.Known.Cluster) is { NamesAllKeys: false } list ? $" {list}" : "";
+
     /// <summary>A replica that loads its snapshot or its log does not know its size yet.</summary>
     private static bool Fits(ReplicaStatus status) =>
         (status.Shard.IsNone || (status.HasCaughtUp && !status.IsLoading))
-        && (status.OverflowBytes == 0
-            || status.StoreBytes + status.OverflowBytes <= status.MaxStoreBytes / 100 * Limit.NearPercent);
+        && (status.Paging.OverflowBytes == 0 || status.DataBytes <= status.MaxMemoryBytes / 100 * Limit.NearPercent);
 }

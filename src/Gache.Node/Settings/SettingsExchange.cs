@@ -52,7 +52,7 @@ internal sealed class SettingsExchange : IDisposable
     /// <summary>Finds the nodes that cannot hold a limit of the store.</summary>
     public StoreCapacity Capacity { get; }
 
-    /// <summary>Keeps the list of <c>--overflow</c> from becoming shorter while values need it.</summary>
+    /// <summary>Keeps <c>--overflow</c> on while the data needs it.</summary>
     public OverflowChange Overflow { get; }
 
     /// <summary>A node is not ready before it has the settings of its cluster, so it asks for them sooner.</summary>
@@ -178,7 +178,7 @@ internal sealed class SettingsExchange : IDisposable
     private IEnumerable<ShardId> Shards() =>
         (router.Cluster?.Map.OwnersOf(0, Slot.Count - 1) ?? []).Append(shard()?.Status.Shard ?? default).Where(static one => !one.IsNone);
 
-    /// <summary>A lone node shares no option. But a later start, a recovery and a backup need its list of <c>--overflow</c>.</summary>
+    /// <summary>A lone node shares no option. But a later start, a recovery and a backup need its <c>--overflow</c>.</summary>
     private async Task LogOverflowAsync()
     {
         bool isDue = shard()?.Status is { HasCaughtUp: true } && !await Overflow.MustKeepOptionAsync().ConfigureAwait(false);

@@ -76,7 +76,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
         TopRow[] commands = [.. RatesOf(static one => one.Commands)], open = [.. Connections.SelectMany(list => list(application))];
         ReplicaStatus? whole = application == 0 ? led?.Status : null;
         var total = new TopFigures(
-            Requests: commands.Sum(static row => row.Figures.Requests), Count: open.Length, Bytes: whole?.ColdBytes ?? 0);
+            Requests: commands.Sum(static row => row.Figures.Requests), Count: open.Length, Bytes: whole?.Paging.ColdBytes ?? 0);
         var report = new TopReport
         {
             Sampled = sampled,

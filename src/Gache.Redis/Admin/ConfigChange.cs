@@ -134,7 +134,7 @@ internal sealed class ConfigChange(RedisSession session)
 
         if (await exchange.Overflow.WhyNotAsync(changes).ConfigureAwait(false) is { } needed)
         {
-            reply.Error(Failed("overflow", $"{needed}. Keep each present prefix in the list until the workers have drained the queues"));
+            reply.Error(Failed("overflow", $"{needed}. Keep the setting until you have deleted keys, or drained the queues"));
             return;
         }
 

@@ -1,6 +1,8 @@
 using System.Globalization;
 using Gache.Node.Access;
+using Gache.Replication;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Settings;
 
 namespace Gache.Redis.Admin;
@@ -80,9 +82,19 @@ internal static class ConfigTable
         yield return new("max-key-len", Text(StoreLimits.MaxLongNameBytes));
         yield return new("latency-monitor-threshold", "0");
         yield return new("latency-tracking", "no");
-        values = values with { MaxStoreBytes = values.MaxStoreBytes ?? server.Shard?.Status.MaxStoreBytes ?? 0 };
+        ReplicaStatus? status = server.Shard?.Status;
+        bool hasDataLimit = server.Live.MayOverflow && (values.Kept is not null || status?.FeatureLevel >= FeatureGates.PagedData);
+        long memoryBytes = values.MaxStoreBytes ?? status?.MaxMemoryBytes ?? 0;
+        long dataBytes = values.MaxDataBytes > 0 ? values.MaxDataBytes.Value : hasDataLimit ? status?.MaxStoreBytes ?? 0 : memoryBytes;
+        values = values with { MaxStoreBytes = memoryBytes, MaxDataBytes = dataBytes };
         foreach (SettingRow row in SettingTable.Rows.Where(row => mayObserve || !row.NeedsObserve).Concat(Tunings(server.Live.Known)))
-            foreach (string name in row.Names) yield return new(name, Text(row.Show(values)), row);
+        {
+            foreach (string name in row.Names)
+            {
+                SettingRow meant = name == SettingTable.MaxMemory && hasDataLimit ? SettingTable.Of(SettingId.MaxDataBytes) : row;
+                yield return new(name, Text(meant.Show(values)), meant);
+            }
+        }
 
         foreach (SettingRow row in server.HasJson ? SearchSettings.Rows(server.Live.Known.Cluster) : [])
             yield return new(row.Names[0], Text(row.Show(values)), row);

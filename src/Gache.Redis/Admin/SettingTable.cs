@@ -12,6 +12,9 @@ internal static class SettingTable
     /// <summary>The least limit for stored data.</summary>
     public const long SmallestMaxMemoryBytes = 16L * 1024 * 1024;
 
+    /// <summary>Redis's name for the limit at which writes are refused. It names the limit of the data if that has its own.</summary>
+    public const string MaxMemory = "maxmemory";
+
     /// <summary>The reason why letters are no keyspace notifications.</summary>
     public const string WrongEvents = "Invalid event class character. Use 'Ag$lshzxeKEtdn'.";
 
@@ -20,11 +23,13 @@ internal static class SettingTable
     /// <summary>All rows.</summary>
     public static IReadOnlyList<SettingRow> Rows { get; } =
     [
-        new(SettingId.MaxStoreBytes, ["maxmemory"], values => values.MaxStoreBytes, ParseMemory)
+        new(SettingId.MaxStoreBytes, [MaxMemory, "max-memory"], values => values.MaxStoreBytes, ParseMemory)
+        { FileNames = [], NeedsObserve = true },
+        new(SettingId.MaxDataBytes, ["max-data"], values => values.MaxDataBytes, ParseMemory)
         { FileNames = [], NeedsObserve = true },
         new(SettingId.Evict, ["evict"], ClusterOption.Evict.Write, ParseCache)
         { FileNames = [], NeedsObserve = true },
-        new(SettingId.Overflow, ["overflow"], ClusterOption.Overflow.Write, ParseOverflow)
+        new(SettingId.Overflow, ["overflow"], ShowOverflow, ParseOverflow)
         { FileNames = [], NeedsObserve = true },
         Number(SettingId.IdleSeconds, ["timeout"], values => values.IdleSeconds) with { FileNames = [] },
         new(SettingId.SubscriberBuffer, ["client-output-buffer-limit"],
@@ -71,6 +76,9 @@ internal static class SettingTable
 
     private static ParsedSetting ParseCache(string text) =>
         new(Text: CacheKeys.ParseTyped(text is "" ? "none" : text, out string? error)?.ToString() ?? "none", Error: error);
+
+    private static string ShowOverflow(SettingValues values) =>
+        values.Overflow is { NamesAllKeys: true } ? "yes" : ClusterOption.Overflow.Write(values);
 
     private static ParsedSetting ParseOverflow(string text) =>
         new(Text: CacheKeys.ParseOverflow(text is "" ? "none" : text, out string? error)?.ToString() ?? "none", Error: error);

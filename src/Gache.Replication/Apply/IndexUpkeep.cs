@@ -52,11 +52,12 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
 
         // A build must not fill the store faster than the leader evicts. If eviction does not help, the build goes on, and fails.
         bool waitsForEviction = indexes.TrialBytes > 0 && state.Evictor is not null
-            && state.Store.Bytes - state.Store.PreimageBytes > space.OwnLimitBytes / 20 * 19;
+            && space.TakenBytes - state.Store.UsedPreimageBytes > space.OwnLimitBytes / 20 * 19;
         if (!waitsForEviction) unpausedTick = state.NowTick;
         bool mayEvict = state.Evictor is { WillFreeMemory: true } && state.Since(unpausedTick) < LongestPauseTicks;
         IndexWork allowed = waitsForEviction && mayEvict && !isStarting ? IndexWork.Keys : IndexWork.Keys | IndexWork.Slots;
-        indexes.Memory = new IndexMemory(space.OwnLimitBytes, mayEvict ? state.Evictor!.Keys : null, isStarting);
+        long uncountedBytes = state.Store.Bytes - space.TakenBytes;
+        indexes.Memory = new IndexMemory(space.OwnLimitBytes, mayEvict ? state.Evictor!.Keys : null, isStarting, uncountedBytes);
         indexes.Work(isResting ? IndexWork.None : allowed);
         (left, IsFarBehind) = (indexes.Left, indexes.AreFarBehind);
         if (IsRebuilding && !hasLogged) state.Logger.RebuildsIndexes();

@@ -1,3 +1,5 @@
+using Gache.Primitives;
+using Gache.Replication.History;
 using Gache.Replication.Space;
 using Gache.Store;
 using Gache.Store.Paging;
@@ -10,6 +12,7 @@ internal sealed class PagerWatch
     private readonly StepState state;
     private readonly SpaceWatch space;
     private readonly KeyValueStore store;
+    private bool hasLogged;
 
     public PagerWatch(StepState state, SpaceWatch space, ReplicaParts parts)
     {
@@ -31,7 +34,9 @@ internal sealed class PagerWatch
     {
         store.Pager.Folder = scratch with { ReservedBytes = options.ReservedDiskBytes / 2 };
         store.Pager.Sizes = options.PagerSizes;
-        store.Pager.BudgetBytes = BudgetOf(options.Settings?.Values.MaxStoreBytes ?? options.MaxStoreBytes, options);
+        long memoryBytes = Math.Min(options.Settings?.Values.MaxStoreBytes ?? options.MaxStoreBytes, DataLimit.OnlyDisk);
+        bool mayExceed = DataLimit.Of(options.Settings?.Values.MaxDataBytes, options.Settings?.Values.Overflow) > memoryBytes;
+        store.Pager.BudgetBytes = Math.Min(mayExceed ? BudgetOf(memoryBytes, options) : WholeBytesOf(memoryBytes), options.MaxResidentBytes);
     }
 
     /// <summary>Lets the data leave memory that this step has loaded. Call this at the end of a step.</summary>
@@ -44,9 +49,26 @@ internal sealed class PagerWatch
             return;
         }
 
-        store.Pager.BudgetBytes = BudgetOf(space.OwnLimitBytes, state.Options);
+        // By default nothing leaves memory while all fits. The old records of a snapshot have an eighth of their own.
+        long memoryBytes = Math.Min(space.OwnMemoryBytes, DataLimit.OnlyDisk);
+        bool fits = !space.Data.MayExceed(memoryBytes) && store.Bytes - store.PreimageBytes <= WholeBytesOf(memoryBytes);
+        long budgetBytes = fits ? WholeBytesOf(memoryBytes) + (memoryBytes / 8) : BudgetOf(memoryBytes, state.Options);
+        store.Pager.BudgetBytes = Math.Min(budgetBytes, state.Options.MaxResidentBytes);
         store.EndStep();
+        if (hasLogged || !store.Pager.IsInUse) return;
+        hasLogged = true;
+        if (state.Options.IsDiskInMemory) state.Logger.ExceedsMemoryWithoutDisk(ByteSize.Describe(memoryBytes));
+        else state.Logger.ExceedsMemory(ByteSize.Describe(memoryBytes));
     }
 
-    private static long BudgetOf(long limitBytes, ReplicaOptions options) => Math.Min(limitBytes, options.MaxResidentBytes);
+    /// <summary>Returns the largest store that stays in memory as a whole: the limit and its least reserve.</summary>
+    private static long WholeBytesOf(long memoryBytes) => memoryBytes + (memoryBytes / 16);
+
+    /// <summary>Returns the budget of a store with data on disk. The history and the buffers for the disk need the rest.</summary>
+    private static long BudgetOf(long memoryBytes, ReplicaOptions options)
+    {
+        long historyBytes = Math.Min(options.HistoryBytes, memoryBytes / ChangeHistory.ShareOfMemory) / 4;
+        long bufferBytes = Math.Min(options.PagerSizes.ReadBytes + (2L * options.PagerSizes.WriteBytes), memoryBytes / 4);
+        return memoryBytes - historyBytes - bufferBytes;
+    }
 }

@@ -41,8 +41,7 @@ internal sealed class Shrinkage(StepState state)
     /// <summary>True if the old files may go early. Otherwise the past should keep them, because a deletion may be a mistake.</summary>
     /// <remarks>A backlog is meant to shrink, unless a flush removes it.</remarks>
     private bool MayFreeFiles => state.Options.Past?.KeepFor == TimeSpan.Zero
-        || ((state.Settings.Values.Overflow is not null || state.Store.Pager.FileBytes > 0) &&
-            state.MassDeletionIndex <= state.Core.SnapshotIndex);
+        || (state.Settings.MayOverflow && state.MassDeletionIndex <= state.Core.SnapshotIndex);
 
     private bool IsSmall(long stateBytes) => MayFreeFiles && (2 * stateBytes) + (state.Options.SnapshotAfterBytes / 2) < peakBytes;
 }

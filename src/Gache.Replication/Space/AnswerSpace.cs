@@ -32,12 +32,13 @@ internal sealed class AnswerSpace(StepState state)
     /// <summary>Returns true if the answer to a keyed write can be kept.</summary>
     /// <param name="command">The write.</param>
     /// <param name="proposed">The number of keyed writes that are proposed and not applied yet.</param>
-    /// <param name="usedBytes">The memory that counts against the store's limit.</param>
+    /// <param name="storeBytes">The memory of the store that counts against its limit.</param>
+    /// <param name="historyBytes">The same for the history.</param>
     /// <param name="boundBytes">That limit.</param>
-    public bool Admits(byte[] command, int proposed, long usedBytes, long boundBytes)
+    public bool Admits(byte[] command, int proposed, long storeBytes, long historyBytes, long boundBytes)
     {
-        if (store.Bytes >= boundBytes) return store.Remembers(command); // also deletes, which otherwise need no memory
-        long excess = store.IdempotencyCount + proposed - LimitAt(usedBytes, boundBytes);
+        if (storeBytes >= boundBytes) return store.Remembers(command); // also deletes, which otherwise need no memory
+        long excess = store.IdempotencyCount + proposed - LimitAt(storeBytes + historyBytes, boundBytes);
         return excess < 0
             || (excess < Math.Min(most / 8, boundBytes / 32 / SmallAnswerBytes) && Command.TakesLock(command))
             || (excess < Math.Min(most / 16, boundBytes / 64 / MeanAnswerBytes) && store.Releases(command))

@@ -1,6 +1,5 @@
 using Gache.Store;
 using Gache.Store.Backlogs;
-using Gache.Store.Eviction;
 using Gache.Store.Scans;
 using Gache.Store.WriteLimits;
 
@@ -22,9 +21,6 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     private readonly Dictionary<(int Application, KeyGroup Group), long> refusedTicks = [];
     private long pendingBytes;
     private (long Tick, (string, string) Texts)? largest;
-
-    /// <summary>The keys that may pile up. The list in the log goes first: it stays in force while their values need it.</summary>
-    public CacheKeys? Keys => state.Settings.Values.Overflow;
 
     /// <inheritdoc cref="ReplicaStatus.IsAtLimit"/>
     public bool IsAtLimit => space.Tightest is var limit && limit.HasReached(AtLimitPercent) && !IsEvicting(limit);

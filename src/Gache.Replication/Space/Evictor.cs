@@ -63,8 +63,13 @@ internal sealed class Evictor
 
     private bool IsPending => lastEntry.Term == state.Core.Term && lastEntry.Index > state.AppliedIndex;
 
+    /// <summary>True if new keys of a cache come faster than old ones go, so that they would fill the disk.</summary>
+    private bool IsOutpaced => BytesBeyondMemory(freeBytes: 0, quarters: 3) > 0 && cold.LeftBytes != long.MaxValue;
+
     /// <summary>A fifth stays free, or will soon be.</summary>
-    private long ExcessBytes => (space.MemoryBoundBytes / 5) - space.FreeMemoryBytes - SoonFreeBytes - TrialBytes;
+    private long ExcessBytes =>
+        Math.Max((space.MemoryBoundBytes / 5) - space.FreeMemoryBytes, BytesBeyondMemory(space.MemoryBoundBytes / 5, quarters: 1))
+        - SoonFreeBytes - TrialBytes;
 
     /// <summary>A new index gets half of that fifth without eviction. By then it is clear whether the index can fit.</summary>
     private long TrialBytes => Math.Min(store.Indexes?.TrialBytes ?? 0, space.MemoryBoundBytes / 10);
@@ -77,7 +82,8 @@ internal sealed class Evictor
 
     /// <summary>The old records that will soon go. A snapshot keeps evicted keys, so a further eviction would free nothing.</summary>
     /// <remarks>Those of backups count for less than the fifth, so that writes never wait for a slow client.</remarks>
-    private long OldRecordBytes => Math.Max(store.SnapshotPreimageBytes, Math.Min(store.PreimageBytes, space.MemoryBoundBytes / 8));
+    private long OldRecordBytes =>
+        Math.Min(store.UsedPreimageBytes, Math.Max(store.SnapshotPreimageBytes, space.MemoryBoundBytes / 8));
 
     private long UnsweptBytes => store.HasDroppedItems ? Math.Max(0, sweptGoal - store.SweptBytes) : 0;
 
@@ -95,6 +101,7 @@ internal sealed class Evictor
         }
 
         if (state.Evictor is not { } present) return;
+        present.cold.CountsAllGrowth = space.DataBoundBytes > space.MemoryBoundBytes;
         if (present.followed != state.Store.Applications) present.cold.Follow(present.followed = state.Store.Applications);
         if (present.followedImports == state.Store.Imports.Version) return;
         present.followedImports = state.Store.Imports.Version;
@@ -103,8 +110,9 @@ internal sealed class Evictor
 
     /// <summary>Returns true if writes must wait for memory that will be freed. They would be refused otherwise.</summary>
     /// <param name="commandBytes">The size of a large command, which needs its memory beforehand; 0 for other writes.</param>
-    public bool Holds(long commandBytes) =>
-        space.WritableBytes <= 0 ? WillFreeMemory : space.WritableBytes < 2 * commandBytes && (HasWork || IsPending);
+    public bool Holds(long commandBytes) => space.WritableBytes <= 0
+        ? WillFreeMemory
+        : (space.WritableBytes < 2 * commandBytes || IsOutpaced) && (HasWork || IsPending);
 
     /// <summary>Tolerates an excess that this leader found, as under a lowered limit. Writes get half of what is freed.</summary>
     public void Look()
@@ -146,6 +154,13 @@ internal sealed class Evictor
     {
         foreach (uint hash in message.Hashes) reads.Note(hash, store.Revision);
     }
+
+    /// <summary>Returns the bytes of the caches that must go in place of going to disk. Beside other data they keep a part of the memory.</summary>
+    /// <param name="freeBytes">The memory that should stay free.</param>
+    /// <param name="quarters">That part.</param>
+    private long BytesBeyondMemory(long freeBytes, int quarters) => !cold.CountsAllGrowth ? long.MinValue / 2 : Math.Min(
+        space.Data.UsedBytes + space.LeastHistoryBytes + freeBytes - space.MemoryBoundBytes,
+        cold.LeftBytes - (space.MemoryBoundBytes / 4 * quarters));
 
     private void RemoveColdKeys(Rehearsal rehearsal, ColdKeys cache, long wantedBytes)
     {

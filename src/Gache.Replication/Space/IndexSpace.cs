@@ -39,9 +39,10 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
             (long used, long limit) = (UsedBytes, LimitBytes);
             if (used == 0 || used < limit / 100 * 85) return null;
             string sizes = $"Search indexes use {ByteSize.Describe(used)}, and may use {ByteSize.Describe(limit)}";
+            string option = space.Data.SeparateBytes is not null && space.IsDataTightest ? "--max-data" : "--max-memory";
             string cure = limit == indexes!.MaxBytes
                 ? $"{sizes}: 3/8 of the node's memory. Delete keys, drop an index, add a shard, or give the nodes more memory"
-                : $"{sizes}: other keys need the rest of --max-memory. Delete keys, drop an index, or raise --max-memory";
+                : $"{sizes}: other keys need the rest of {option}. Delete keys, drop an index, or raise {option}";
             return used >= limit
                 ? new Alarm(AlarmCode.IndexFull, $"writes that grow indexed keys are refused now. Other writes still work. {cure}")
                 : new Alarm(AlarmCode.IndexLow, $"writes that grow indexed keys will soon be refused. {cure}");

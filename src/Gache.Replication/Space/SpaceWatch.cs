@@ -18,6 +18,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public const int RecentTicks = 40;
 
     private const long LookBytes = 8 << 20; // a small part of the reserve, however fast the disk is
+    private const int DiskBytesOfByte = 6; // three snapshots, the log, the log of a drain, and the scratch files
     private const int QuietTicks = 500;
     private const long QuietBytes = 1 << 20; // a quiet replica writes less in those ticks
     private const string NoRoomBesideTheLog = "the disk is too full to hold both the snapshot and the log";
@@ -32,8 +33,13 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     private ClusterSettings followed = ClusterSettings.None; // the store's settings at the last FollowLimit
     private ulong limitIndex; // a member that has applied this index knows the cluster's limit
     private bool hasNewLimit;
+    private long diskBoundBytes;
+    private long scratchBytes; // the need of the scratch files. It stays while a snapshot is loaded
 
-    /// <summary>This node's limit on the store's memory, in bytes: the cluster's setting, or else its option.</summary>
+    /// <summary>The memory of this node's store, in bytes: the cluster's setting, or else its option.</summary>
+    public long OwnMemoryBytes { get; private set; } = state.Options.MaxStoreBytes;
+
+    /// <summary>The same, but at most the limit of the data.</summary>
     public long OwnLimitBytes { get; private set; } = state.Options.MaxStoreBytes;
 
     /// <summary>The limit that this member reports to its leader; 0 while a snapshot may bring another one.</summary>
@@ -41,6 +47,18 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
     /// <summary>The lowest limit on the store's memory among the voters, in bytes.</summary>
     public long MemoryBoundBytes { get; private set; } = state.Options.MaxStoreBytes;
+
+    /// <summary>What the limits count.</summary>
+    public DataLimit Data { get; } = new(state);
+
+    /// <summary>The limit of the data, in bytes.</summary>
+    public long DataBoundBytes => Data.BytesAt(MemoryBoundBytes);
+
+    /// <summary>The same for monitors and tools. If only the disks bound the data, it is an estimate of what this one holds.</summary>
+    public long ShownLimitBytes => Data.SeparateBytes == DataLimit.OnlyDisk ? diskBoundBytes : DataBoundBytes;
+
+    /// <summary>The disk space that the scratch files will take beside their present size, in bytes. It counts as used.</summary>
+    public long ScratchAheadBytes { get; private set; }
 
     /// <summary>The space of the answers that are kept for repeated writes.</summary>
     public AnswerSpace Answers { get; } = new(state);
@@ -60,7 +78,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The free space of this node's disk, in bytes.</summary>
     public long FreeBytes { get; private set; }
 
-    /// <summary>The part of <see cref="FreeBytes"/> that neither the log's reserve nor the next snapshot needs.</summary>
+    /// <summary>The part of <see cref="FreeBytes"/> that the log's reserve, the next snapshot and the scratch files leave.</summary>
     public long SpareBytes { get; private set; }
 
     /// <summary>The size of the files that only the past needs. They go when space is short, so they never refuse a write.</summary>
@@ -73,7 +91,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public bool NeedsOldFiles { get; private set; }
 
     /// <summary>The disk space that the past must leave free, in bytes. It is ample, because deleting takes a moment.</summary>
-    public long BytesBesidePast => (4 * options.ReservedDiskBytes) + NextSnapshotBytes + taker.LastSizeBytes;
+    public long BytesBesidePast => (4 * options.ReservedDiskBytes) + NextSnapshotBytes + taker.LastSizeBytes + ScratchAheadBytes;
 
     /// <summary>True if the disk of some voter is nearly full.</summary>
     public bool IsLow { get; private set; }
@@ -94,11 +112,23 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public long ExpectedSnapshotBytes => store.SnapshotBytes / 8 * 9; // it was 0.96 to 1.07 of that
 
     /// <summary>True if the shard can take slots of other shards.</summary>
-    public bool HasRoomForSlots => !IsLow && store.Bytes * 10 < MemoryBoundBytes * 9 && store.IdempotencyCount * 10 < Answers.Limit * 9
-        && !IsBacklogDiskShort && (store.Indexes is not { } indexes || Indexes.UsedBytes < indexes.MaxBytes / 10 * 9);
+    public bool HasRoomForSlots => !IsLow && !IsBacklogDiskShort && store.IdempotencyCount * 10 < Answers.Limit * 9
+        && Data.UsedBytes < DataBoundBytes / 10 * 9 && Data.HeldAt(MemoryBoundBytes) < MemoryBoundBytes / 10 * 9
+        && (store.Indexes is not { } indexes || Indexes.UsedBytes < indexes.MaxBytes / 10 * 9);
 
-    /// <summary>The memory that is left below the store's limit, in bytes.</summary>
-    public long FreeMemoryBytes => MemoryBoundBytes - store.Bytes - LeastHistoryBytes;
+    /// <summary>The bytes that are left below the limits of data and memory.</summary>
+    public long FreeMemoryBytes => MemoryBoundBytes - TakenBytes - LeastHistoryBytes;
+
+    /// <summary>The part of <see cref="MemoryBoundBytes"/> that is taken, in bytes. With a higher limit, the data beyond it is free.</summary>
+    public long TakenBytes => Data.SeparateBytes is null
+        ? Data.UsedBytes
+        : Math.Max(Data.HeldAt(MemoryBoundBytes), Data.UsedBytes - (DataBoundBytes - MemoryBoundBytes));
+
+    /// <summary>False if the memory that cannot be paged is closer to its limit than the data.</summary>
+    public bool IsDataTightest => Data.SeparateBytes is null || TakenBytes > Data.HeldAt(MemoryBoundBytes) || !Data.MayExceed(MemoryBoundBytes);
+
+    /// <summary>The memory that the history needs in any case, in bytes. It can shrink by the rest.</summary>
+    public long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes);
 
     /// <summary>The bytes by which the store may be above its limit, while <see cref="Evictor"/> works an old excess off.</summary>
     public long ToleratedBytes { get; set; }
@@ -111,7 +141,10 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     {
         get
         {
-            Limit data = new(LimitKind.Data, MemoryBoundBytes - WritableBytes, MemoryBoundBytes, MemoryBoundBytes / 16);
+            (long memory, long beside) = (MemoryBoundBytes, LeastHistoryBytes - ToleratedBytes);
+            Limit data = Limit.TighterOf(
+                new Limit(LimitKind.Data, Data.UsedBytes + beside, DataBoundBytes, Data.ReserveAt(memory)),
+                new Limit(LimitKind.Memory, Data.HeldAt(memory) + beside, memory, memory / 16));
             if (!IsBacklogDiskShort) return data;
             long reserveBytes = store.SnapshotBytes + options.ReservedDiskBytes;
             long takenBytes = IsOwnBacklogDiskShort ? Math.Clamp(reserveBytes - SpareBytes - PastBytes, 0, reserveBytes) : 0;
@@ -134,8 +167,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>True if this node's limit left space beside the data at the last check.</summary>
     public bool HasOwnMemoryForData { get; private set; } = true;
 
-    /// <summary>True if the store is above this node's own limit.</summary>
-    public bool IsOverOwnLimit => store.Bytes > OwnLimitBytes;
+    /// <summary>True if the store is above this node's own limits.</summary>
+    public bool IsOverOwnLimit => Data.UsedBytes > Data.BytesAt(OwnLimitBytes) || Data.HeldAt(OwnLimitBytes) > OwnLimitBytes;
 
     /// <summary>True if commands that need memory are refused.</summary>
     public bool IsFull => WritableBytes <= 0;
@@ -143,21 +176,32 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>True if keys will soon be evicted or writes refused. A slow backup must cause neither.</summary>
     private bool IsMemoryNeeded => FreeMemoryBytes < MemoryBoundBytes / (state.Evictor is null ? 8 : 5);
 
-    private long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes); // the history can shrink by the rest (ChangeHistory.Fit)
-
     /// <summary>Returns the limits of the next batch. Nothing changes them while it is proposed.</summary>
     public BatchLimits LimitsWith(IndexedWrites? indexed) => Backlog.LimitsWith(indexed);
 
     /// <summary>Returns the refusal for a write that meets the node's own limits; null while there is enough space.</summary>
     public Refusal? DescribeShortage() => !IsFull ? IsLow ? Refusals.DiskFull : null : new Refusal(
         RefusalCode.MemoryFull,
-        $"writes are refused, because the memory limit of {MemoryBoundBytes} bytes is reached. "
-        + $"The store uses {store.Bytes} bytes, and its change history needs at least {LeastHistoryBytes} bytes. "
-        + "Reads and deletes still work. Delete keys, or raise --max-memory");
+        !IsDataTightest ? $"writes are refused, because {DescribePinned()}. Reads and deletes still work. Delete keys, or raise --max-memory"
+        : Data.SeparateBytes is { } bytes
+            ? $"writes are refused, because the data limit of {bytes} bytes is reached. The store uses {Data.UsedBytes} bytes. "
+                + "Reads and deletes still work. Delete keys, or raise --max-data"
+            : $"writes are refused, because the memory limit of {MemoryBoundBytes} bytes is reached. "
+                + $"The store uses {Data.UsedBytes} bytes, and its change history needs at least {LeastHistoryBytes} bytes. "
+                + "Reads and deletes still work. Delete keys, or raise --max-memory");
+
+    /// <summary>Returns the refusal for a write that is too large for the limits, although they may not be reached.</summary>
+    public Refusal DescribeExcess() =>
+        DescribeShortage() ?? (Data.SeparateBytes is not null && IsDataTightest ? Refusal.WouldPassDataLimit : Refusal.WouldPassLimit);
+
+    /// <summary>Says how much of the memory cannot be paged.</summary>
+    public string DescribePinned() =>
+        $"search indexes, long keys and other parts that cannot go to disk use {ByteSize.Describe(store.PinnedBytes)}, "
+        + $"and may use three quarters of the memory limit of {ByteSize.Describe(MemoryBoundBytes)}";
 
     /// <summary>Returns true if the answer to a keyed write can be kept, beside those of the keyed writes that are proposed.</summary>
     public bool AdmitsAnswer(byte[] command, int proposed) =>
-        Answers.Admits(command, proposed, store.Bytes + LeastHistoryBytes, MemoryBoundBytes + ToleratedBytes);
+        Answers.Admits(command, proposed, TakenBytes, LeastHistoryBytes, MemoryBoundBytes + ToleratedBytes);
 
     /// <summary>Records a member's report.</summary>
     public void Take(NodeId from, MemberReport report)
@@ -204,11 +248,13 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public bool FollowLimit()
     {
         ClusterSettings stored = store.Settings.Cluster;
-        bool isNewInLog = stored != followed && !followed.Includes(stored.Only(static id => id == SettingId.MaxStoreBytes));
+        bool isNewInLog = stored != followed && !followed.Includes(stored.Only(IsOfLimits));
         followed = stored;
-        long limit = state.Settings.Values.MaxStoreBytes ?? options.MaxStoreBytes;
+        bool hasNewDataLimit = Data.Follow();
+        OwnMemoryBytes = state.Settings.Values.MaxStoreBytes ?? options.MaxStoreBytes;
+        long limit = Math.Min(OwnMemoryBytes, Data.BytesAt(OwnMemoryBytes));
         if (isNewInLog) limitIndex = state.AppliedIndex;
-        else if (limit == OwnLimitBytes) return false;
+        else if (limit == OwnLimitBytes && !hasNewDataLimit) return false;
 
         OwnLimitBytes = limit;
         history.Limit(limit);
@@ -225,14 +271,16 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         bool wasBacklogDiskShort = IsBacklogDiskShort;
         long oldBytes = MeasureOldFiles(); // first, so that a file that is deleted meanwhile is not missing in both numbers
         FreeBytes = freeDiskBytes();
-        SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
+        if (!state.IsLoading) scratchBytes = MeasureScratch();
+        ScratchAheadBytes = Math.Max(0, scratchBytes - store.Pager.FileBytes);
+        SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes - ScratchAheadBytes;
         NeedsOldFiles = SpareBytes + PastBytes < 0;
         long availableBytes = SpareBytes + PastBytes + oldBytes;
-        IsOwnLow = availableBytes < 0;
+        IsOwnLow = availableBytes < 0 || store.Pager.IsDiskFull;
 
         // A drain may log each job once more, as when it moves to another list. Other keys get a second reserve of the log meanwhile.
         long drainBytes = (state.IsLoading ? 0 : store.SnapshotBytes) + options.ReservedDiskBytes;
-        IsBacklogDiskShort = IsOwnBacklogDiskShort = Backlog.Keys is not null && availableBytes < drainBytes;
+        IsBacklogDiskShort = IsOwnBacklogDiskShort = Data.MayExceed(MemoryBoundBytes) && availableBytes < drainBytes;
 
         // A group is in the log, and then in a snapshot. It may take a quarter of the reserve, so that a removal can free a full disk.
         long ofReserve = Math.Min(FreeBytes, options.ReservedDiskBytes) - (options.ReservedDiskBytes / 4 * 3);
@@ -253,13 +301,21 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
         if ((isLow && !IsLow) || (IsBacklogDiskShort && !wasBacklogDiskShort)) ShortSinceTick = state.NowTick;
         (MemoryBoundBytes, IsLow) = (bound, isLow);
+        if (!state.IsLoading) diskBoundBytes = Data.UsedBytes + (IsAnyDiskShort ? 0 : (availableBytes - drainBytes) / DiskBytesOfByte);
         if (!state.IsLoading && IsMemoryNeeded) store.ReleaseBackupRecords();
         if (!state.IsLoading) HasOwnMemoryForData = HoldsData(OwnLimitBytes);
-        if (!state.IsLoading) Answers.Look(store.Bytes + LeastHistoryBytes, bound);
+        if (!state.IsLoading) Answers.Look(TakenBytes + LeastHistoryBytes, bound);
         if (!state.IsLoading && state.NowTick - trimTick >= QuietTicks) TrimMemoryIfQuiet();
     }
 
-    private bool HoldsData(long limitBytes) => store.Bytes + LeastHistoryBytes < limitBytes - (limitBytes / 16);
+    private static bool IsOfLimits(SettingId id) => id is SettingId.MaxStoreBytes or SettingId.MaxDataOption or SettingId.MaxDataBytes;
+
+    private bool HoldsData(long limitBytes) =>
+        (Data.MayExceed(limitBytes) ? Data.HeldAt(limitBytes) : Data.UsedBytes) + LeastHistoryBytes < limitBytes - (limitBytes / 16);
+
+    /// <summary>Returns the size that the scratch files need, also after a restart. Places are rounded up, and a file is kept ready.</summary>
+    private long MeasureScratch() =>
+        store.Bytes - store.Pager.BudgetBytes is > 0 and var bytes ? bytes + (bytes / 4) + options.PagerSizes.LeastFileBytes : 0;
 
     /// <summary>Gives up the memory that only makes a busy replica faster.</summary>
     private void TrimMemoryIfQuiet()

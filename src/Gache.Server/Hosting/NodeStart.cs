@@ -45,6 +45,7 @@ internal static class NodeStart
                 ReplaceAfter = options.ReplaceAfter,
                 Past = new PastRetention(options.KeepLog, options.KeepLogBytes ?? DefaultKeptLogBytes(options.RaftDir)),
                 MaxGroupBytes = memory.LargeCommandHeapBytes,
+                IsDiskInMemory = new DriveInfo(Path.GetFullPath(options.RaftDir)).DriveFormat is "tmpfs" or "ramfs",
             },
             Raft = memory.Raft.WithElectionTicks((int)(options.ElectionTimeout / ReplicaOptions.Tick)),
             Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),

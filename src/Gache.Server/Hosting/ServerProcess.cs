@@ -333,7 +333,7 @@ internal sealed partial class ServerProcess(
         if (!end.IsCompleted)
         {
             string where = DescribeAddresses(addresses);
-            string limit = ByteSize.Describe(node.Status.MaxStoreBytes is > 0 and var bytes ? bytes : memory.Replica.MaxStoreBytes);
+            string limit = ByteSize.Describe(node.Status.MaxMemoryBytes is > 0 and var bytes ? bytes : memory.Replica.MaxStoreBytes);
             LogReady(events, where, options.RaftDir, limit);
             StandIn?.OnReady();
             notices.TellReady(host.ReadyLine);

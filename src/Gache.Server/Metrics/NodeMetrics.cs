@@ -174,8 +174,8 @@ internal sealed class NodeMetrics
         meter.CreateObservableGauge("gache.store.database_keys", KeysByDatabase, null, "keys by database");
         Gauge("gache.store.size", "memory used by the stored data", status => status.StoreBytes, "By");
         Gauge("gache.store.limit", "current memory limit for the stored data", status => status.MaxStoreBytes, "By");
-        Gauge("gache.store.overflow_size", "large values of the keys in --overflow", status => status.OverflowBytes, "By");
-        Gauge("gache.store.cold_size", "values that are only on disk", status => status.ColdBytes, "By");
+        Gauge("gache.store.overflow_size", "large values of the keys in --overflow", status => status.Paging.OverflowBytes, "By");
+        Gauge("gache.store.cold_size", "values that are only on disk", status => status.Paging.ColdBytes, "By");
         Gauge("gache.store.index_size", "memory used by search indexes", status => status.IndexBytes, "By");
         Gauge("gache.store.index_limit", "current memory limit for search indexes", status => status.MaxIndexBytes, "By");
         Gauge("gache.store.idempotency_answers", "idempotency records, kept for writes "

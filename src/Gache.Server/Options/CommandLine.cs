@@ -36,11 +36,11 @@ internal static class CommandLine
 
         // "@x" would otherwise read arguments from the file x.
         var asTyped = new ParserConfiguration { ResponseFileTokenReplacer = null };
-        ParseResult parse = command.Parse(args, asTyped);
+        ParseResult parse = command.Parse(WithListValues(args), asTyped);
         Dictionary<OptionRow, string> switchValues = [];
         if (parse.Errors.Count > 0)
         {
-            ParseResult understood = command.Parse(TakeSwitchValues(Corrected(args, command), switchValues), asTyped);
+            ParseResult understood = command.Parse(TakeSwitchValues(WithListValues(Corrected(args, command)), switchValues), asTyped);
             if (understood.Errors.Count == 0 || switchValues.Count > 0) parse = understood;
         }
 
@@ -55,7 +55,7 @@ internal static class CommandLine
             : new CommandLineResult(complete, "", ServerExitCode.Stopped);
 
         string? Said(OptionRow row) => !IsSaid(parse, options[row]) ? null
-            : row.Placeholder is null ? switchValues.GetValueOrDefault(row, "true")
+            : row is { Placeholder: null, TakesList: false } ? switchValues.GetValueOrDefault(row, "true")
             : parse.GetValue(options[row]);
     }
 
@@ -92,6 +92,15 @@ internal static class CommandLine
     private static string[] Corrected(string[] args, Command command) => OptionSpelling.Correct(
         args, [.. command.Options.SelectMany(option => option.Aliases.Prepend(option.Name).Select(name => new KnownOption(name, option.Arity.MaximumNumberOfValues > 0 && option is Option<string?>)))]);
 
+    /// <summary>Gives the value <c>true</c> to each switch that may have a list, and has none.</summary>
+    private static string[] WithListValues(string[] args) =>
+    [
+        .. args.Select((arg, i) =>
+            OptionTable.Rows.Any(row => row.TakesList && row.Flag == arg) && (i + 1 == args.Length || args[i + 1].StartsWith('-'))
+                ? $"{arg}=true"
+                : arg),
+    ];
+
     /// <summary>Returns the arguments without the values of switches, as in <c>--redis-flush=false</c>, and collects them.</summary>
     /// <remarks>The parser cannot do that: a switch with an optional value would take a misspelt option after it for its value.</remarks>
     private static List<string> TakeSwitchValues(string[] args, Dictionary<OptionRow, string> values)
@@ -100,7 +109,7 @@ internal static class CommandLine
         for (int i = 0; i < args.Length; i++)
         {
             string[] parts = args[i].Split('=', 2);
-            OptionRow? row = OptionTable.Rows.FirstOrDefault(row => row.Placeholder is null && row.Flag == parts[0]);
+            OptionRow? row = OptionTable.Rows.FirstOrDefault(row => row is { Placeholder: null, TakesList: false } && row.Flag == parts[0]);
             rest.Add(row?.Flag ?? args[i]);
             if (row is null) continue;
             if (parts is [_, { Length: > 0 } value]) values[row] = value;
@@ -145,8 +154,10 @@ internal static class CommandLine
 
     private static Option<string?> OptionOf(OptionRow row) => new(row.Flag, [.. new[] { row.Alias, row.Synonym }.OfType<string>()])
     {
-        Arity = row.Placeholder is null ? ArgumentArity.Zero : row.MayRepeat ? ArgumentArity.OneOrMore : ArgumentArity.ExactlyOne,
-        CustomParser = row.MayRepeat ? said => string.Join(',', said.Tokens.Select(token => token.Value)) : null,
+        Arity = row.MayRepeat || row.TakesList ? ArgumentArity.OneOrMore
+            : row.Placeholder is null ? ArgumentArity.Zero
+            : ArgumentArity.ExactlyOne,
+        CustomParser = row.MayRepeat || row.TakesList ? said => string.Join(',', said.Tokens.Select(token => token.Value)) : null,
     };
 
     /// <summary>Returns the error for a variable that looks like a misspelt option, or null. Other unknown ones get a warning.</summary>

@@ -35,6 +35,9 @@ internal sealed record OptionRow(
     /// <summary>True for a list whose parts may also be given by repeating the option.</summary>
     public bool MayRepeat { get; init; }
 
+    /// <summary>True for a switch that also takes the list which earlier versions demanded.</summary>
+    public bool TakesList { get; init; }
+
     /// <summary>True if the help and docs/options.md show the option.</summary>
     public bool IsShown => !IsForPrograms;
 }

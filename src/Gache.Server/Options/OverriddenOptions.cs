@@ -13,6 +13,7 @@ internal sealed class OverriddenOptions(ServerOptions options)
     public string[] FindNew(SettingValues values)
     {
         SettingValues own = options.Defaults with { MaxStoreBytes = options.MaxMemoryBytes };
+        bool hasDataLimit = values.Overflow is not null || values.MaxDataBytes is not null;
         string[] before = reported;
         reported =
         [
@@ -21,10 +22,11 @@ internal sealed class OverriddenOptions(ServerOptions options)
                where flag is not null && options.GivenFlags.Contains(flag)
                let value = row.Show(values)
                where value is not null && !value.Equals(row.Show(own))
-               select $"{flag} has no effect, because CONFIG SET has set {row.Names[0]} to '{value}'. "
-                   + $"To use the option, send CONFIG SET {row.Names[0]} default",
+               let name = row.Id == SettingId.MaxStoreBytes && hasDataLimit ? row.Names[^1] : row.Names[0]
+               select $"{flag} has no effect, because CONFIG SET has set {name} to '{value}'. "
+                   + $"To use the option, send CONFIG SET {name} default",
         ];
-        if (values is { Evict: { } cache, Overflow: { } queues } && cache.Overlaps(queues))
+        if (values is { Evict: { } cache, Overflow: { NamesAllKeys: false } queues } && cache.Overlaps(queues))
         {
             reported = [.. reported, $"--overflow {queues} overlaps with --evict {cache}, so jobs or their locks can be evicted. "
                 + "To keep them, list only the keys of your cache in --evict"];

@@ -15,17 +15,19 @@ internal static class SettingOptions
     [
         (SettingId.MaxStoreBytes, new("max-memory", "SIZE",
             "a quarter of the machine's memory; in a container with a memory limit, as much as fits",
-            "memory limit for stored data. At the limit, writes fail with 507 (HTTP) or OOM (Redis)", OptionValues.MaxMemory)),
+            "memory for stored data", OptionValues.MaxMemory)),
+        (SettingId.MaxDataBytes, new("max-data", "SIZE", "--max-memory",
+            "limit for stored data. At the limit, writes fail with 507 (HTTP) or OOM (Redis). Data beyond --max-memory goes to disk",
+            GiveMaxData)),
         (SettingId.Evict, new("evict", "LIST", "none",
             "keys that can be evicted (LRU) when memory is short. List key prefixes and databases: cache:,db2 means the prefix "
                 + "cache: and database 2. With volatile-lru, only keys that have a TTL are evicted",
             OptionValues.Evict)
         { MayRepeat = true }),
-        (SettingId.Overflow, new("overflow", "LIST", "none",
-            "keys that may pile up, such as job queues: bull:,queue:,db2. Their values above 2 KiB may leave memory. "
-                + "Their producers are refused from 85 % of the memory on, so that workers and other keys keep the rest",
+        (SettingId.Overflow, new("overflow", null, "off",
+            "lets the data grow beyond the memory, as far as the disk and --max-data allow. Data in use stays in memory",
             GiveOverflow)
-        { MayRepeat = true }),
+        { TakesList = true }),
         (SettingId.MaxCommandTime, new("max-command-time", "TIME", "5s",
             "time limit for a Redis command or script, from 100ms to 5m. "
             + "A command that exceeds the limit is rolled back, and returns an error. "
@@ -56,8 +58,13 @@ internal static class SettingOptions
     public static string? Give(this SettingRow row, OptionsDraft draft, string text) =>
         row.Read(text, out ClusterSettings change) ?? draft.Use(draft.Defaults.With(change));
 
+    private static string? GiveMaxData(OptionsDraft draft, string text) =>
+        ByteSize.TryParse(text, out long bytes) && bytes >= SmallestMaxMemoryBytes ? draft.Use(draft.Defaults with { MaxDataBytes = bytes })
+        : $"use a size of at least {ByteSize.Format(SmallestMaxMemoryBytes)}, as in 20GiB{ByteSize.WhyNot(text)}";
+
     private static string? GiveOverflow(OptionsDraft draft, string text)
     {
+        if (ByteSize.TryParse(text, out long bytes) && bytes >= SmallestMaxMemoryBytes) return "to limit the data, use --max-data";
         CacheKeys? keys = CacheKeys.ParseOverflow(text, out string? error);
         return error ?? draft.Use(draft.Defaults with { Overflow = keys });
     }

@@ -42,7 +42,7 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
     public IReadOnlyList<ulong>? ToAllow { get; protected set; }
 
     /// <summary>The memory of the store without indexes, and without the old records that a snapshot keeps for a while.</summary>
-    protected long DataBytes => store.Bytes - store.PreimageBytes - Bytes;
+    protected long DataBytes => Math.Max(0, store.Bytes - Memory.UncountedBytes - store.UsedPreimageBytes - Bytes);
 
     /// <summary>Returns the limit of all indexes in bytes, given that of the store.</summary>
     /// <remarks>Other keys keep as much free memory as the indexes take, but at most a tenth of the store's limit.</remarks>
@@ -66,7 +66,8 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
 /// <param name="StoreLimitBytes">This node's limit on the store's memory.</param>
 /// <param name="Cache">The keys that may be evicted for a build; null if none can be.</param>
 /// <param name="IsStarting">True until the indexes have followed a start or a loaded snapshot.</param>
-public readonly record struct IndexMemory(long StoreLimitBytes, CacheKeys? Cache = null, bool IsStarting = false);
+/// <param name="UncountedBytes">The part of the store that does not count against that limit, because it may be on disk.</param>
+public readonly record struct IndexMemory(long StoreLimitBytes, CacheKeys? Cache = null, bool IsStarting = false, long UncountedBytes = 0);
 
 /// <summary>The kinds of work that bring <see cref="DerivedIndexes"/> up to date.</summary>
 [Flags]

@@ -46,6 +46,9 @@ public sealed class CacheKeys
             [.. Databases.PrefixOf(Databases.Of(application, number)), .. Encoding.UTF8.GetBytes(name)];
     }
 
+    /// <summary>All databases. It stands for <c>--overflow</c> without a list, in a form that feature level 10 reads.</summary>
+    public static CacheKeys All => field ??= new([.. Enumerable.Range(0, Databases.Count).Select(static one => (one, ""))], false);
+
     /// <summary>The <c>maxmemory-policy</c> that clients see. Job queues check it, so it tells whether their locks may go.</summary>
     public string Policy { get; }
 
@@ -93,14 +96,18 @@ public sealed class CacheKeys
         return error is not null || isNone ? null : Parse(items, out error);
     }
 
-    /// <summary>Reads the list of <c>--overflow</c> like <see cref="ParseTyped"/>. It names keys, and no policy.</summary>
+    /// <summary>Reads the value of <c>--overflow</c>: that of a switch, or a list like <see cref="ParseTyped"/> without a policy.</summary>
     public static CacheKeys? ParseOverflow(string list, out string? error)
     {
+        error = null;
+        string word = TypedText.Clean(list).ToLowerInvariant();
+        if (word is "true" or "yes" or "on" or "1") return All;
+        if (word is "false" or "no" or "off" or "0") return null;
         CacheKeys? keys = ParseTyped(list, out error);
         bool isPolicy = keys is { NeedExpiry: true } || error is AllKeysError or VolatileError or SettingError;
         bool hasStraySigns = keys?.text.AsSpan().ContainsAny(StraySigns) is true;
         if (!isPolicy && !hasStraySigns) return keys;
-        error = "list the prefixes or databases of your queues, as in bull:,queue:,db2, or use the value none by itself. "
+        error = "use yes or no by itself. The option needs no list of keys. "
             + (isPolicy ? $"Policies such as {VolatileLru} apply only to eviction" : "Leave out brackets, quotes and percent signs");
         return null;
     }

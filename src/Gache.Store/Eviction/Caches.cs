@@ -28,6 +28,18 @@ public sealed class Caches : IChangeObserver
     /// <summary>The last reads of all their keys.</summary>
     public RecentReads Reads { get; }
 
+    /// <summary>True if <see cref="LeftBytes"/> must follow new keys also while a single cache makes no laps.</summary>
+    public bool CountsAllGrowth
+    {
+        get;
+        set
+        {
+            if (field == value) return;
+            field = value;
+            CountGrowthOfAll(slot: 0);
+        }
+    }
+
     /// <summary>False if no cache has a key.</summary>
     public bool MayExist
     {
@@ -114,14 +126,14 @@ public sealed class Caches : IChangeObserver
     private ColdKeys? CountGrowth(int slot, ReadOnlySpan<byte> key)
     {
         ColdKeys? cache = CacheOf(key);
-        if (byApplication.Count > 1) cache?.CountGrowth(slot, cache.Keys.Contains(key));
+        if (byApplication.Count > 1 || CountsAllGrowth) cache?.CountGrowth(slot, cache.Keys.Contains(key));
         return cache;
     }
 
     /// <summary>Counts the keys that have come unnoticed as those of caches.</summary>
     private void CountGrowthOfAll(int slot)
     {
-        if (byApplication.Count == 1) return;
+        if (byApplication.Count == 1 && !CountsAllGrowth) return;
         foreach (ColdKeys cache in byApplication.Values) cache.CountGrowth(slot, isOfCache: true);
     }
 

@@ -54,6 +54,15 @@ public sealed record ClusterOption(
         static values => values.Overflow?.ToString() ?? "none",
         static (values, text) => values with { Overflow = CacheKeys.Parse(text.Split(','), out _) });
 
+    /// <summary>The option <c>--max-data</c>.</summary>
+    public static ClusterOption MaxData { get; } = new(
+        SettingId.MaxDataOption, "--max-data",
+        static values => values.MaxDataBytes?.ToString(CultureInfo.InvariantCulture) ?? "none",
+        static (values, text) => values with
+        {
+            MaxDataBytes = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long bytes) ? bytes : null,
+        });
+
     /// <summary>The option <c>--redis-flush</c>.</summary>
     public static ClusterOption Flush { get; } = new(
         SettingId.FlushOption, "--redis-flush",
@@ -88,7 +97,7 @@ public sealed record ClusterOption(
         static (values, text) => values with { CountsDowntime = ReadSwitch(text, "on") });
 
     /// <summary>All such options.</summary>
-    public static IReadOnlyList<ClusterOption> All { get; } = [Mode, Routing, Evict, Flush, Notify, Reads, Downtime, Overflow];
+    public static IReadOnlyList<ClusterOption> All { get; } = [Mode, Routing, Evict, Flush, Notify, Reads, Downtime, Overflow, MaxData];
 
     /// <summary>The options whose default depends on the cluster. Only they tell an explicit value from the default.</summary>
     public static IReadOnlyList<ClusterOption> WithClusterDefault { get; } = [Mode, Routing, Flush, Downtime];

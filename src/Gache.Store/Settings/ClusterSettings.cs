@@ -108,10 +108,11 @@ public sealed class ClusterSettings
     /// <summary>Returns the settings that a backup holds. The options of a restored cluster come from its own command line.</summary>
     /// <remarks>
     /// That includes its memory and its eviction: the old values could remove keys that were just restored.
-    /// Only the list of <c>--overflow</c> stays, because a node may be unable to load the data without it.
+    /// Only <c>--overflow</c> stays, because the data may not fit without it.
     /// </remarks>
     public ClusterSettings ForBackup() => Only(id =>
         id is not (SettingId.LastBackup or SettingId.MaxStoreBytes or SettingId.Evict or SettingId.Founders or SettingId.Archive)
+        && id != SettingId.MaxDataBytes
         && id != SettingId.KeptDefaults // a restored cluster is a new one
         && id != SettingId.Applications // nodes derive it from the restored users
         && (!ClusterOption.IsOption(id) || (id == SettingId.OverflowOption && ClusterOption.OverflowIn(this) is not null)));

@@ -68,6 +68,12 @@ public enum SettingId
     /// <summary><see cref="SettingValues.Overflow"/>, in the form of <see cref="OverflowOption"/>, which it overrides.</summary>
     Overflow = 29,
 
+    /// <summary><see cref="ClusterOption.MaxData"/>.</summary>
+    MaxDataOption = 30,
+
+    /// <summary><see cref="SettingValues.MaxDataBytes"/>. It overrides <see cref="MaxDataOption"/>.</summary>
+    MaxDataBytes = 31,
+
     /// <summary>The members that would create a cluster on empty disks: a line for each, with its id, raft address and lists.</summary>
     Founders = 32,
 
@@ -162,8 +168,11 @@ public sealed record SettingValues
     /// <summary>The keys that may go when memory is short; null for none.</summary>
     public CacheKeys? Evict { get; init; }
 
-    /// <summary>The keys that may pile up, and whose growth is refused first; null for none.</summary>
+    /// <summary>Not null if the data may exceed the memory. Which keys it names counts only below feature level 11.</summary>
     public CacheKeys? Overflow { get; init; }
+
+    /// <summary>The limit of the data in bytes, or 0 for what the disks hold; null if it follows from <see cref="Overflow"/>.</summary>
+    public long? MaxDataBytes { get; init; }
 
     /// <summary>The value of <c>--redis-flush</c>; null for the default.</summary>
     public bool? AllowsFlush { get; init; }
@@ -183,7 +192,7 @@ public sealed record SettingValues
     /// <summary>When the last complete backup ended, in seconds since 1970; 0 if there was none.</summary>
     public long LastBackupSeconds { get; init; }
 
-    /// <summary>The limit of the store that a client has set, and that this node can hold; null if the node uses its option.</summary>
+    /// <summary>The limit of memory that a client has set, and that this node can hold; null if the node uses its option.</summary>
     public long? MaxStoreBytes { get; init; }
 
     /// <summary>A Redis client that is idle for this long is disconnected; 0 for never.</summary>
@@ -224,6 +233,7 @@ public sealed record SettingValues
             SlowLogMicroseconds = set.ValueOf(SettingId.SlowLogMicroseconds) ?? SlowLogMicroseconds,
             SlowLogLength = (int?)set.ValueOf(SettingId.SlowLogLength) ?? SlowLogLength,
             MaxTrackedKeys = set.ValueOf(SettingId.MaxTrackedKeys) ?? MaxTrackedKeys,
+            MaxDataBytes = set.ValueOf(SettingId.MaxDataBytes) ?? MaxDataBytes,
             LastBackupSeconds = set.ValueOf(SettingId.LastBackup) ?? LastBackupSeconds,
             Kept = set.Kept ?? Kept,
             HasJson = set.ValueOf(SettingId.Json) is { } json ? json == 1 : HasJson,

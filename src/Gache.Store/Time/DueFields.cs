@@ -20,6 +20,9 @@ internal sealed class DueFields(NativeLedger ledger)
     /// <summary>The memory that the trees use, in bytes.</summary>
     public long UsedBytes => trees?.UsedBytes ?? 0;
 
+    /// <summary>The part of <see cref="UsedBytes"/> in records.</summary>
+    public long RecordBytes { get; private set; }
+
     /// <summary>Returns the memory that the expiry of an item takes, here and in its record.</summary>
     public static long BytesOf(int keyBytes) => CollectionHead.BytesOfItem(keyBytes, 2 * sizeof(ulong));
 
@@ -35,6 +38,7 @@ internal sealed class DueFields(NativeLedger ledger)
         Unsafe.SkipInit(out BlockPath path);
         trees.Seek(tree, name, ref path);
         trees.Put(ref path, new RecordDraft(name, 0, 0, default));
+        RecordBytes += KeyMemory.OfItem(name.Length, valueBytes: 0);
         trees.Settle();
     }
 
@@ -44,6 +48,7 @@ internal sealed class DueFields(NativeLedger ledger)
     {
         Unsafe.SkipInit(out BlockPath path);
         trees!.Seek(tree, Name(key, due, stackalloc byte[MaxNameBytes]), ref path);
+        if (path.IsFound) RecordBytes -= KeyMemory.OfItem(key.Length + sizeof(ulong), valueBytes: 0);
         if (path.IsFound) trees.Remove(ref path);
         trees.Settle();
     }
@@ -52,7 +57,7 @@ internal sealed class DueFields(NativeLedger ledger)
     public void Clear()
     {
         trees?.Clear();
-        trees = null;
+        (trees, RecordBytes) = (null, 0);
     }
 
     /// <summary>Returns the times that belong into a head.</summary>

@@ -41,7 +41,7 @@ public enum LimitKind
     /// <summary>The stored data: <c>--max-data</c>, which equals <c>--max-memory</c> by default.</summary>
     Data,
 
-    /// <summary>The memory that cannot be paged. Below feature level 11, all that a node of 0.8.0 holds in memory.</summary>
+    /// <summary>The memory that cannot be paged.</summary>
     Memory,
 
     /// <summary>The disk. Its reserve ends where the disk is nearly full.</summary>

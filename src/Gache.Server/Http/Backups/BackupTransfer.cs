@@ -48,7 +48,7 @@ internal sealed class BackupTransfer
         (this.context, this.permit, this.shard, this.spool, this.clients) = (context, permit, shard, spool, clients);
         this.slots = slots;
         ReplicaStatus status = shard.Status;
-        copier = new SlotCopier(slots, status.Shard, Math.Min(status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax));
+        copier = new SlotCopier(slots, status.Shard, Math.Min(status.MaxMemoryBytes / 16, SnapshotCapture.DefaultPreimageBytesMax));
         backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow());
 
         // The tools always send a query, and take the settings from the header. A plain download has only the body.
