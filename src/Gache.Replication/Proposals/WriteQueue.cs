@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using System.IO.Hashing;
 using Gache.Replication.Requests;
+using Gache.Store.Commands;
 
 namespace Gache.Replication.Proposals;
 
@@ -9,6 +11,7 @@ namespace Gache.Replication.Proposals;
 internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
 {
     private readonly HashSet<KeyWritesOperation> heldPipelines = [];
+    private readonly HashSet<ulong> heldKeys = []; // their hashes
     private readonly WaitingSince waitingSince = new();
     private readonly Queue<Batch> batches = new(); // not committed yet, in order; never more than there are proposed writes
     private Queue<WriteOperation> waiting = new();
@@ -44,9 +47,10 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
     }
 
     /// <summary>Takes the oldest write that may pass the held ones. No write passes one of its own pipeline (P14).</summary>
+    /// <remarks>Without a pipeline it passes none of its key, because an HTTP batch queues several at once.</remarks>
     public bool TryTakePassing([NotNullWhen(true)] out WriteOperation? write)
     {
-        while (waiting.TryDequeue(out write) && write.Pipeline is { } pipeline && heldPipelines.Contains(pipeline)) held.Enqueue(write);
+        while (waiting.TryDequeue(out write) && held.Count > 0 && FollowsHeld(write)) Hold(write);
         return write is not null;
     }
 
@@ -55,6 +59,7 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
     {
         held.Enqueue(write);
         if (write.Pipeline is { } pipeline) heldPipelines.Add(pipeline);
+        else if (HashOfKey(write) is { } key) heldKeys.Add(key);
     }
 
     /// <summary>Puts the held writes back before all others.</summary>
@@ -64,6 +69,7 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
         while (waiting.TryDequeue(out WriteOperation? later)) held.Enqueue(later);
         (waiting, held) = (held, waiting);
         heldPipelines.Clear();
+        heldKeys.Clear();
     }
 
     /// <summary>Takes the first waiting write if its deadline has passed, or returns null.</summary>
@@ -129,6 +135,12 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
         bound.Forget();
         stages.Replicating(0);
     }
+
+    private static ulong? HashOfKey(WriteOperation write) =>
+        Command.KeyOf(write.Command) is { IsEmpty: false } key ? XxHash3.HashToUInt64(key.Span) : null;
+
+    private bool FollowsHeld(WriteOperation write) =>
+        write.Pipeline is { } pipeline ? heldPipelines.Contains(pipeline) : HashOfKey(write) is { } key && heldKeys.Contains(key);
 
     private readonly record struct Batch(ulong LastIndex, long ArrivedAt, long ProposedAt, int Writes, long Bytes);
 }

@@ -5,6 +5,9 @@ namespace Gache.Replication.Requests;
 /// <summary>Counts the requests on their way through a replica, and refuses more than the limit (P10). Any thread may call it.</summary>
 internal sealed class RequestLimits(ReplicaOptions options)
 {
+    /// <summary>So many commands of one request each count as small. A longer pipeline is bulk.</summary>
+    private const int SmallPipeline = 4;
+
     /// <summary>A retried request with up to this many commands may use a part of the queue that longer ones leave free.</summary>
     private const int FewCommands = 4;
 
@@ -37,7 +40,7 @@ internal sealed class RequestLimits(ReplicaOptions options)
     {
         int count = Interlocked.Add(ref requests, operation.Count);
         long total = Interlocked.Add(ref bytes, operation.QueuedBytes);
-        bool isSmall = operation.QueuedBytes <= smallBytes;
+        bool isSmall = operation.QueuedBytes <= smallBytes * (long)Math.Clamp(operation.Count, 1, SmallPipeline);
         long maxBytes = options.MaxQueuedBytes / 32 * (!isSmall ? 30 : operation.IsRetried ? 31 : 32);
         bool fits = count - operation.Count < options.MaxQueuedRequests && total <= maxBytes;
         if (operation.IsWrite) // reads do not wait for the disk, so they have wider limits

@@ -88,6 +88,26 @@ public sealed class PagingTests
     }
 
     [Fact]
+    public void A_write_stays_behind_a_removal_of_its_key_that_waits_for_the_disk()
+    {
+        using Room room = Filled(voters: 1);
+        Seat leader = room.Leader;
+        byte[] key = KeyOf(7);
+        for (int job = 0; job < Jobs; job += 10) // the key stays in memory, and its neighbors leave
+            Assert.True(room.Answered(HasAsync(leader, 7, ReadLevel.Stale)) && room.Answered(HasAsync(leader, job, ReadLevel.Stale)));
+
+        Assert.True(leader.Store.Table.Blocks.FindResident(Slot.Of(key), key, out Block leaf) >= 0 && leaf.IsPartial);
+        leader.HoldsScratch = true;
+
+        Task<WriteAnswer> removal = leader.Replica.WriteAsync(Command.EncodeDelete(key)).AsTask();
+        Task<WriteAnswer> write = leader.Replica.WriteAsync(Command.EncodeSet(key, "x"u8)).AsTask();
+        room.Tick(5);
+        leader.HoldsScratch = false;
+
+        Assert.Equal(room.Answered(removal).Revision + 1, room.Answered(write).Revision);
+    }
+
+    [Fact]
     public void The_others_commit_without_a_follower_that_waits_for_its_disk()
     {
         using Room room = Filled(voters: 3);
