@@ -17,12 +17,14 @@ public sealed partial class HashAndSetComparisonTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(RedisComparison.OnDisk)]
     public Task Random_commands_on_hashes_and_sets_are_answered_as_a_real_server_does(int seed) =>
         RedisComparison.RunAsync(seed, Next, Normalize);
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(RedisComparison.OnDisk)]
     public Task The_expiry_of_fields_is_answered_as_Redis_8_does(int seed) => RedisComparison.RunAsync(seed, NextOnFields, Normalize);
 
     private static string[] NextOnFields(Random random)

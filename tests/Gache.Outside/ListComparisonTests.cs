@@ -19,6 +19,7 @@ public sealed class ListComparisonTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(RedisComparison.OnDisk)]
     public Task Random_commands_on_lists_are_answered_as_a_real_server_does(int seed) =>
         RedisComparison.RunAsync(seed, random => waiting.Count > 0 ? waiting.Dequeue() : Next(random), static (_, reply) => reply);
 

@@ -18,11 +18,13 @@ public sealed partial class Redis8ComparisonTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(RedisComparison.OnDisk)]
     public Task Strings_and_sorted_sets_are_answered_as_Redis_8_does(int seed) => CompareAsync(seed, OnValues);
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(RedisComparison.OnDisk)]
     public Task Streams_are_answered_as_Redis_8_does(int seed) => CompareAsync(seed, OnStreams);
 
     /// <summary>The order of claimed entries follows the milliseconds of their deliveries, which differ between the servers.</summary>

@@ -5,6 +5,9 @@ namespace Gache.Outside;
 /// <summary>Sends the same random commands to gache and to Redis 8, and compares replies and notifications.</summary>
 internal static class RedisComparison
 {
+    /// <summary>The seed with which gache keeps its data on disk (P21).</summary>
+    public const int OnDisk = 5;
+
     private const int Commands = 10_000;
     private const int MostDifferences = 20;
     private const int CommandsBetweenEvents = 50;
@@ -19,7 +22,8 @@ internal static class RedisComparison
         using var folder = new TestFolder();
         await using RealRedis redis = RealRedis.ForComparison(folder.Path);
         await using var node = new Node("node", folder["node"], null, "--request-timeout", "2m") { HasRaft = false };
-        await node.StartReadyAsync();
+        await using PagedNode? paged = seed == OnDisk ? new PagedNode(node.Arguments) : null;
+        await (paged is null ? node.StartReadyAsync() : Wait.UntilAsync("the node is ready", IsReadyAsync));
         using RespClient theirs = await redis.ConnectAsync();
         using RespClient ours = await RespClient.OpenAsync(node.Port);
         using KeyspaceListener? theirEvents = seed == 1 ? await KeyspaceListener.StartAsync(redis.Port) : null;
@@ -58,6 +62,9 @@ internal static class RedisComparison
         }
 
         Assert.True(differences.Count == 0, string.Join("\n\n", differences));
+        if (paged is not null) Assert.InRange(paged.LoadedCount, Commands / 20, long.MaxValue);
+
+        async Task<bool> IsReadyAsync() => (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/readyz")).Status == 200;
     }
 
     /// <summary>Returns both replies from shortly before their first difference on; null if they are equal.</summary>

@@ -35,12 +35,15 @@ public sealed partial class RedisComparisonTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [InlineData(RedisComparison.OnDisk)]
     public Task Random_commands_are_answered_as_a_real_server_does(int seed) =>
         RedisComparison.RunAsync(seed, Next, static (_, reply) => Rounded(reply));
 
-    [Fact]
-    public Task Commands_on_strings_with_items_are_answered_as_a_real_server_does() =>
-        RedisComparison.RunAsync(seed: 1, NextOnLongStrings, static (_, reply) => reply);
+    [Theory]
+    [InlineData(1)]
+    [InlineData(RedisComparison.OnDisk)]
+    public Task Commands_on_strings_with_items_are_answered_as_a_real_server_does(int seed) =>
+        RedisComparison.RunAsync(seed, NextOnLongStrings, static (_, reply) => reply);
 
     [Fact]
     public Task The_options_of_RESTORE_are_answered_as_a_real_server_does() =>

@@ -31,6 +31,7 @@ public sealed partial class SortedSetComparisonTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(RedisComparison.OnDisk)]
     public Task Random_commands_on_sorted_sets_are_answered_as_a_real_server_does(int seed) =>
         RedisComparison.RunAsync(seed, static random => new Commands(random).Next(), Normalized);
 

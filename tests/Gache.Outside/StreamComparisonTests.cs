@@ -29,6 +29,7 @@ public sealed partial class StreamComparisonTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(RedisComparison.OnDisk)]
     public Task Commands_on_streams_are_answered_as_a_real_server_does(int seed) => RedisComparison.RunAsync(seed, Next, Normalize);
 
     private static string Normalize(string[] command, string reply)

@@ -21,7 +21,7 @@ internal static class NodeStart
     /// <summary>Opens the folder and starts to listen. The caller must start the node.</summary>
     public static WiredNode Open(
         ServerOptions options, MemoryPlan memory, IndexOptions indexes, JoinClient joins, ClusterKeys? keys, CallPart calls, ApiHost host,
-        ILoggerFactory log)
+        ILoggerFactory log, Func<ShardNodeOptions, ShardNodeOptions> adjust)
     {
         var node = new ShardNodeOptions
         {
@@ -54,7 +54,7 @@ internal static class NodeStart
             Loggers = log,
         };
         if (options.IsTemporary) node = node with { Files = new TemporaryFiles(), Log = node.Log with { ZeroAhead = 1 } };
-        return new WiredNode(host.Parts, node, calls.NetworkOf(host) with { WatchBytes = memory.WatchBytes });
+        return new WiredNode(host.Parts, adjust(node), calls.NetworkOf(host) with { WatchBytes = memory.WatchBytes });
     }
 
     /// <summary>Returns true if the node knows members of a cluster, but has neither slots nor a shard to join.</summary>

@@ -63,6 +63,9 @@ internal sealed partial class ServerProcess(
     public static string Version { get; } =
         typeof(ServerProcess).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
+    /// <summary>Lets a test give the node another disk, or sizes that no option allows.</summary>
+    public Func<ShardNodeOptions, ShardNodeOptions> Adjust { get; init; } = static node => node;
+
     private StandInParts? StandIn { get; init; }
 
     private Action? Shutdown { get; init; }
@@ -298,7 +301,7 @@ internal sealed partial class ServerProcess(
             if (host.Settings.IsJoinable && await FindOldPeerAsync(joins, calls).ConfigureAwait(false) is { } tooOld)
                 return Refuse(ServerExitCode.OldPeers, tooOld);
             files.Keep(new PasswordNeed(options.RaftDir, host.Settings.IsJoinable));
-            opened = NodeStart.Open(options, memory, liveMemory.Indexes, joins, security?.Keys, calls, host, log);
+            opened = NodeStart.Open(options, memory, liveMemory.Indexes, joins, security?.Keys, calls, host, log, Adjust);
             opened.Start();
         }
         catch (Exception failure) when (NodeStart.ExitCodeOf(failure) is not null)

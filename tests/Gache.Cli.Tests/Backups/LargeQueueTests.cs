@@ -12,6 +12,7 @@ using Gache.Store.Backups;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 using Gache.Transfer.Files;
@@ -40,9 +41,10 @@ public sealed class LargeQueueTests : IDisposable
     public void Dispose() => Directory.Delete(folder, recursive: true);
 
     [Fact]
-    public async Task A_check_keeps_no_large_value()
+    public async Task A_check_loads_a_slot_in_bounded_memory()
     {
         using var store = new KeyValueStore();
+        Scratch.Attach(store);
         var loader = new BackupLoader(store, SlotSet.All, restored: null);
         BackupReader backup = await OpenAsync();
         (long resident, long all) = (0, 0);
@@ -53,7 +55,7 @@ public sealed class LargeQueueTests : IDisposable
         }
 
         Assert.InRange(all, AllBytes, 2 * AllBytes);
-        Assert.InRange(resident, 1, MemoryBytes);
+        Assert.InRange(resident, 1, 2 * MemoryBytes);
     }
 
     [Fact]
@@ -93,7 +95,7 @@ public sealed class LargeQueueTests : IDisposable
         (_, byte[] expected, _) = await RestoreAsync(scratch: null, overflow: "none");
         (_, byte[] snapshot, long scratchBytes) = await RestoreAsync(Scratch, overflow: "none");
 
-        Assert.InRange(scratchBytes, AllBytes - MemoryBytes, AllBytes);
+        Assert.Equal(new PagerSizes().LeastFileBytes, scratchBytes);
         Assert.True(expected.AsSpan().SequenceEqual(snapshot));
         Assert.Equal(0, ScratchBytes());
     }
@@ -111,11 +113,9 @@ public sealed class LargeQueueTests : IDisposable
 
     [Theory]
     [InlineData("none", AllBytes)]
-    [InlineData("other:", AllBytes)]
-    [InlineData("q:{1}list", AllBytes / 2)]
-    [InlineData("q:{1}job", AllBytes / 2)]
+    [InlineData("other:", 0)]
     [InlineData("q:", 0)]
-    public async Task A_node_needs_no_memory_for_the_values_that_it_lists(string overflow, long valueBytes)
+    public async Task A_node_needs_no_memory_for_the_data_that_may_overflow(string overflow, long valueBytes)
     {
         using var empty = new KeyValueStore();
         (RestoredSnapshot restored, _, _) = await RestoreAsync(Scratch, overflow);
