@@ -19,10 +19,11 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog)
     private (ulong Index, LoadRounds Rounds) next;
     private ulong lookedIndex;
     private ulong coldIndex; // the data of later entries was in memory at their look
+    private (ulong Term, long Evictions) looked; // with another term the entries may differ, and after an eviction their data
     private bool hasWaited; // since apply was last close to the log's end
 
     /// <summary>True if apply is far behind the committed entries, and has waited for the disk meanwhile.</summary>
-    public bool IsFarBehind => hasWaited && core.ApplyLimit > state.AppliedIndex + MaxEntriesBehind;
+    public bool IsFarBehind => hasWaited && !state.IsLoading && core.ApplyLimit > state.AppliedIndex + MaxEntriesBehind;
 
     /// <summary>Says how the next entry can be applied. After <see cref="ColdApply.Later"/> a step follows when it may have changed.</summary>
     public ColdApply Before(in Entry entry)
@@ -33,6 +34,7 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog)
         if (entry.Kind != EntryKind.Command) return ColdApply.InStep;
         var loads = new Loads(isGuess: false);
         store.LoadDeletions(entry.Payload.Span, ref loads);
+        DoubtOldLooks();
         if (entry.Index > lookedIndex || entry.Index <= coldIndex) store.LoadChanges(entry.Payload.Span, ref loads);
         if (next.Rounds.Await(loads) is not { } read) return loads.IsIncomplete || next.Rounds.AreOver ? ColdApply.InLoan : ColdApply.InStep;
         if (!read.Await(state.Wake)) state.Wake();
@@ -42,6 +44,7 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog)
     /// <summary>Begins the reads of the entries that are not applied yet. They overlap with the log's sync, and with each other.</summary>
     public void LookAhead()
     {
+        DoubtOldLooks();
         ulong last = Math.Min(core.LastIndex, state.AppliedIndex + EntriesAhead);
         for (ulong index = Math.Max(lookedIndex, state.AppliedIndex) + 1; index <= last; lookedIndex = index++)
         {
@@ -49,9 +52,14 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog)
             if (entry.Kind != EntryKind.Command || IsLoadedByProposal(entry)) continue;
             var loads = new Loads(isGuess: true);
             store.LoadChanges(entry.Payload.Span, ref loads);
-            if (loads.HasMetCold || loads.IsIncomplete) coldIndex = index;
+            if (loads.HasMetCold || loads.IsIncomplete) coldIndex = Math.Max(coldIndex, index);
             if (loads.IsCut) return;
         }
+    }
+
+    private void DoubtOldLooks()
+    {
+        if (looked != (core.Term, store.Pager.Evictions)) (coldIndex, looked) = (lookedIndex, (core.Term, store.Pager.Evictions));
     }
 
     private bool IsLoadedByProposal(in Entry entry) =>

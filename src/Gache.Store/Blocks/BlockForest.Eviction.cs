@@ -121,6 +121,7 @@ internal sealed unsafe partial class BlockForest
         if (!handle.IsAllocated) handle = new GCHandle<BlockForest>(this);
         (link, ColdBytes) = (count == 0 ? leaf.Copy : LeafLink.To(KeepPart(leaf, keep, bytes)), ColdBytes + leaf.Capacity);
         if (count > 0) ColdBytes -= LeafLink.BlockOf(link).Capacity;
+        NoteStubs(leaf, areOnDisk: true);
         leaf.Copy = 0;
         blocks.Discard(leaf);
         return true;
@@ -207,7 +208,7 @@ internal sealed unsafe partial class BlockForest
         if (isRegistered) pager.Clock.Remove(this);
         if (handle.IsAllocated) handle.Dispose();
         completed.Clear();
-        (ColdBytes, handTree, handle, isRegistered) = (0, 0, default, false);
+        (ColdBytes, handTree, handle, isRegistered, stubsOnDisk) = (0, 0, default, false, null);
     }
 
     private void FreePlaces(nint link)

@@ -102,6 +102,7 @@ internal sealed unsafe partial class BlockForest
 
         link = (nint)leaf.Address;
         RetireCopy(leaf);
+        NoteStubs(leaf, areOnDisk: false);
         pager.Clock.BeginTrial(new LeafNote(this, leaf.Slot, leaf.First.Key.ToArray(), kept));
         return leaf;
     }

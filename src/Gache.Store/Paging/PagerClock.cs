@@ -22,6 +22,9 @@ internal sealed class PagerClock(Pager pager)
     /// <summary>The number of times that the hand has passed all leaves.</summary>
     public int Lap { get; private set; }
 
+    /// <summary>A counter that rises when anything leaves memory.</summary>
+    public long Evictions { get; private set; }
+
     /// <summary>Above this <see cref="Pager.LeafBytes"/>, a forest evicts leaves at the end of a change.</summary>
     public long MaxLeafBytes { get; private set; } = long.MaxValue;
 
@@ -105,6 +108,7 @@ internal sealed class PagerClock(Pager pager)
 
     private void Evict(BlockForest? only, bool waits)
     {
+        long movableBytes = pager.MovableBytes;
         for (bool goesOn = true; goesOn;)
         {
             pager.ContinueWrites();
@@ -118,6 +122,7 @@ internal sealed class PagerClock(Pager pager)
             if (obstacle is null && pager.IsWriteRefused) Tolerate();
         }
 
+        if (pager.MovableBytes < movableBytes) Evictions++;
         toleratedBytes = Math.Min(toleratedBytes, Math.Max(0, pager.Excess));
     }
 

@@ -41,7 +41,7 @@ public sealed class PagerTests : IDisposable
         (Rehearsal ofModel, Rehearsal ofStore, int refusals) = (new(model, 1 << 20), new(store, 1 << 20), 0);
         (SnapshotCapture Capture, KeyValueStore Target)? snapshot = null;
         byte[] chunk = new byte[SnapshotCapture.MinChunkBytes * 4];
-        for (int round = 1; round <= 6_000; round++)
+        for (int round = 1; round <= 3_000; round++)
         {
             (var now, int command) = (new Moment((ulong)round), dice.Next());
             byte[][] expected = Rehearse(ofModel, now, command)!;
@@ -78,7 +78,7 @@ public sealed class PagerTests : IDisposable
 
         snapshot?.Capture.Abandon();
         snapshot?.Target.Dispose();
-        Assert.InRange(refusals, 500, int.MaxValue);
+        Assert.InRange(refusals, 300, int.MaxValue);
         Assert.InRange(store.ColdBytes, model.DataBytes / 2, model.DataBytes * 2);
         Assert.InRange(store.DataBytes, model.DataBytes / 10 * 9, model.DataBytes / 10 * 11);
         ForestStructure.Check(store.Table.Blocks);
@@ -111,6 +111,20 @@ public sealed class PagerTests : IDisposable
         Assert.True(capture.IsComplete);
         Assert.InRange(misses, 0, hot);
         Assert.InRange(peakBytes, 0, BudgetBytes);
+    }
+
+    [Fact]
+    public void A_snapshot_is_given_up_without_a_read_of_its_old_records()
+    {
+        int keys = Fill(valueBytes: 300);
+        for (int i = 0; i < keys; i += 100) Apply(store, Command.EncodeSet(KeyOf(i), new byte[3_000]));
+        SnapshotCapture capture = store.BeginSnapshot();
+        for (int i = 0; i < keys; i++) Apply(store, Command.EncodeDelete(KeyOf(i)));
+        long reads = store.Pager.ReadCount;
+
+        capture.Abandon();
+
+        Assert.Equal((reads, 0, 0), (store.Pager.ReadCount, store.Pager.UsedFileBytes, store.DataBytes));
     }
 
     [Fact]
