@@ -379,7 +379,7 @@ internal sealed class StatusSource(
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,
-                $"writes are refused now: the store has reached its {limit}. "
+                $"writes are refused now if they grow the largest keys: the store has reached its {limit}. "
                 + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise {option} with CONFIG SET maxmemory")
             : new Alarm(
                 AlarmCode.MemoryLow,

@@ -136,7 +136,10 @@ public sealed class CompactFormTests : IDisposable
         latest.HasSpace = false;
         latest.Play($"HSET full f001 {new string('w', 80)} => :0 | OBJECT ENCODING full => listpack");
         latest.HasReserve = true;
+        latest.Store.Groups.Want(Store.Backlogs.GroupCensus.AllKeys);
+        latest.Store.Groups.Sample();
         latest.Play("HINCRBY h f1 1 => :128 | HSET h f2 12a => :0 | SMOVE small large a => :1");
+        latest.HasReserve = false;
         Assert.Equal(CommandEnd.NoSpace, latest.Run(RandomLines.ArgsOf("HSET", "h", "f3", "longer")).End);
     }
 

@@ -35,6 +35,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     private bool hasNewLimit;
     private long diskBoundBytes;
     private long scratchBytes; // the need of the scratch files. It stays while a snapshot is loaded
+    private long? bytesWhenDiskGotShort; // the least size of a snapshot since then
 
     /// <summary>The memory of this node's store, in bytes: the cluster's setting, or else its option.</summary>
     public long OwnMemoryBytes { get; private set; } = state.Options.MaxStoreBytes;
@@ -145,10 +146,11 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
             Limit data = Limit.TighterOf(
                 new Limit(LimitKind.Data, Data.UsedBytes + beside, DataBoundBytes, Data.ReserveAt(memory)),
                 new Limit(LimitKind.Memory, Data.HeldAt(memory) + beside, memory, memory / 16));
-            if (!IsBacklogDiskShort) return data;
-            long reserveBytes = store.SnapshotBytes + options.ReservedDiskBytes;
-            long takenBytes = IsOwnBacklogDiskShort ? Math.Clamp(reserveBytes - SpareBytes - PastBytes, 0, reserveBytes) : 0;
-            return Limit.TighterOf(data, new Limit(LimitKind.Disk, store.Bytes + takenBytes, store.Bytes, reserveBytes));
+            if (bytesWhenDiskGotShort is not { } before) return data;
+
+            // A member tells only that its disk is short. The space for a drain also holds a quarter more data.
+            long maxBytes = Math.Max(before, options.ReservedDiskBytes / 2), grownBytes = Math.Max(0, store.SnapshotBytes - before);
+            return Limit.TighterOf(data, new Limit(LimitKind.Disk, maxBytes + grownBytes, maxBytes, maxBytes / 4));
         }
     }
 
@@ -302,6 +304,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         if ((isLow && !IsLow) || (IsBacklogDiskShort && !wasBacklogDiskShort)) ShortSinceTick = state.NowTick;
         (MemoryBoundBytes, IsLow) = (bound, isLow);
         if (!state.IsLoading) diskBoundBytes = Data.UsedBytes + (IsAnyDiskShort ? 0 : (availableBytes - drainBytes) / DiskBytesOfByte);
+        bool isShort = IsBacklogDiskShort && !state.IsLoading;
+        bytesWhenDiskGotShort = isShort ? Math.Min(bytesWhenDiskGotShort ?? long.MaxValue, store.SnapshotBytes) : null;
         if (!state.IsLoading && IsMemoryNeeded) store.ReleaseBackupRecords();
         if (!state.IsLoading) HasOwnMemoryForData = HoldsData(OwnLimitBytes);
         if (!state.IsLoading) Answers.Look(TakenBytes + LeastHistoryBytes, bound);

@@ -49,7 +49,7 @@ internal sealed class CostTally(KeyValueStore store)
     public bool ComesNear(long growthBytes) => Math.Max(0, BatchBytes) + growthBytes >= farBytes;
 
     /// <summary>Begins a command.</summary>
-    public void Begin() => facts = default;
+    public void Begin() => facts = new Facts { OfApplications = store.Table.Applications.Total };
 
     /// <summary>Notes that a part of the command has moved or claimed items, and has grown the records by so many bytes.</summary>
     public void NoteMove(long growthBytes) => facts.MovedBytes = (facts.MovedBytes ?? 0) + Math.Max(0, growthBytes);
@@ -59,9 +59,6 @@ internal sealed class CostTally(KeyValueStore store)
 
     /// <summary>Notes that the command has trimmed so many items. Producers trim, too, so that counts as no removal.</summary>
     public void NoteTrim(long items) => facts.RemovedItems -= items;
-
-    /// <summary>Returns true if the limit of the indexes counts a key that has a value of this type.</summary>
-    public bool IsIndexed(ReadOnlySpan<byte> key, ValueKind kind) => limits.Indexed is not null && store.Indexes!.Cover(key, kind);
 
     /// <summary>Returns the size that a key would have with a string or a head of this length, without items.</summary>
     public KeySize SizeOf(ReadOnlySpan<byte> key, ValueKind kind, int valueBytes, bool expires) => new(
@@ -104,21 +101,23 @@ internal sealed class CostTally(KeyValueStore store)
             cost.IndexedBytes = (cost.IndexedBytes ?? 0) + now.IndexedBytes - old.IndexedBytes;
 
         facts.Keys++;
-        if (old.IsHidden && hasNewValue) facts.HiddenBytes += old.Bytes;
+        facts.ReplacesHidden |= old is { IsHidden: true, Bytes: > 0 } && hasNewValue;
         if (old.Kind != ValueKind.Stream || now.Items == 0) facts.RemovedItems += Math.Max(0, old.Items - now.Items);
         facts.ListItems += now.ListItems - old.ListItems;
         bool isLonger = now.Items > old.Items;
         cost.LengthensQueue |= isLonger && now.Kind is ValueKind.List or ValueKind.SortedSet or ValueKind.Stream;
         facts.LengthensStream |= isLonger && now.Kind == ValueKind.Stream;
         bool grows = hasNewValue && (now.Bytes > old.Bytes || (old.IsHidden && now.Bytes > 0));
-        if (grows && cost.BigGroup is null) cost.BigGroup = FindBigGroup(GroupCensus.AllKeys, Present.Node, key, old, now);
+        if (grows && cost.BigGroup is null) cost.BigGroup = FindBigGroup(GroupCensus.AllKeys, Present.Node, cost.Bytes, key, old, now);
         if (QuotaOwnerOf(key) is not { } owner) return;
 
-        long usedBytes = store.Table.Applications.Of(owner.Id) - (facts.IsMade ? cost.Bytes : 0);
-        QuotaUse quota = cost.Quota ?? new(owner.Id, Limit.OfQuota(usedBytes, owner.MaxBytes), cost.Bytes, BigGroup: null);
-        if (!hasNewValue && now.Expires && !old.Expires) quota = quota with { GrowthBytes = quota.GrowthBytes - sizeof(ulong) };
-        if (grows && quota.BigGroup is null) quota = quota with { BigGroup = FindBigGroup(owner.Id, quota.Limit, key, old, now) };
-        cost.Quota = quota;
+        // All keys of a command belong to one application, and its count has the rehearsed changes.
+        long madeBytes = store.Table.Applications.Total - facts.OfApplications;
+        var limit = Limit.OfQuota(store.Table.Applications.Of(owner.Id) - madeBytes, owner.MaxBytes);
+        QuotaUse quota = cost.Quota ?? new(owner.Id, limit, facts.IsMade ? madeBytes : cost.Bytes, BigGroup: null);
+        if (!hasNewValue) quota = quota with { GrowthBytes = quota.GrowthBytes - (now.Bytes - old.Bytes) };
+        KeyGroup? big = quota.BigGroup ?? (grows ? FindBigGroup(owner.Id, limit, quota.GrowthBytes, key, old, now) : null);
+        cost.Quota = quota with { BigGroup = big };
     }
 
     /// <summary>Returns the cost of the command.</summary>
@@ -139,7 +138,7 @@ internal sealed class CostTally(KeyValueStore store)
     public CreditChange ChangeOf(in WriteCost ended, WorkerCredit credit)
     {
         // The bytes that hidden keys free held no job, so the credit gets none of them.
-        long bytes = ended.Bytes > 0 ? Math.Min(ended.Bytes, credit.TakenBytes) : Removes ? Math.Min(0, ended.Bytes + facts.HiddenBytes) : 0;
+        long bytes = ended.Bytes > 0 ? Math.Min(ended.Bytes, credit.TakenBytes) : Removes && !facts.ReplacesHidden ? ended.Bytes : 0;
         BatchLimits present = Present;
         bool overdraws = present.AtNode(ended) == Admission.Overdraws || BatchLimits.AtQuota(ended) == Admission.Overdraws;
         bool isBelow = !present.Node.IsReached && ended.Quota is not { Limit.IsReached: true };
@@ -155,22 +154,25 @@ internal sealed class CostTally(KeyValueStore store)
             store.Groups.Refused?.Invoke(GroupCensus.AllKeys, group);
     }
 
-    private KeyGroup? FindBigGroup(int application, in Limit limit, ReadOnlySpan<byte> key, in KeySize old, in KeySize now)
+    private KeyGroup? FindBigGroup(int application, in Limit limit, long growthBytes, ReadOnlySpan<byte> key, in KeySize old, in KeySize now)
     {
-        if (limit.UsedBytes + cost.Bytes <= limit.MaxBytes) return null;
+        if (limit.UsedBytes + growthBytes <= limit.MaxBytes) return null;
         long bigBytes = GrowthRule.BigBytesAt(limit);
         if (now.Bytes > bigBytes) return KeyGroup.Of(key, now.Kind);
         bool isSmallHash = now is { Kind: ValueKind.Hash, Items: <= SmallHashFields } && old.Items > 0;
         return isSmallHash ? null : store.Groups.FindBig(application, key, now.Kind, isNew: old.Items == 0, bigBytes);
     }
 
+    private bool IsIndexed(ReadOnlySpan<byte> key, ValueKind kind) => limits.Indexed is not null && store.Indexes!.Cover(key, kind);
+
     private ApplicationOptions? QuotaOwnerOf(ReadOnlySpan<byte> key) =>
         Databases.ApplicationOf(key) is > 0 and var id && store.Applications.Find(id) is { MaxBytes: > 0 } owner ? owner : null;
 
-    /// <summary>What the present command has done so far. <c>MovedBytes</c> is null unless it has moved or claimed something.</summary>
+    /// <summary>The facts about the present command.</summary>
+    /// <remarks><c>MovedBytes</c> is null unless it moves or claims. <c>OfApplications</c> is the size of all applications before it.</remarks>
     private record struct Facts(
-        int Keys, long RemovedItems, long ListItems, long HiddenBytes, long? MovedBytes, bool Removes, bool LengthensStream, bool Pops,
-        bool IsMade);
+        int Keys, long RemovedItems, long ListItems, long? MovedBytes, long OfApplications, bool Removes, bool ReplacesHidden,
+        bool LengthensStream, bool Pops, bool IsMade);
 }
 
 /// <summary>The amounts of one key that the limits count. A missing key has the default.</summary>

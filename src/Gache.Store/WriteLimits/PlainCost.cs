@@ -109,7 +109,7 @@ public sealed class PlainCost(KeyValueStore store)
         KeySize now = kind switch
         {
             CommandKind.Delete => default,
-            CommandKind.Touch => old with { Bytes = old.Bytes + (exists && !old.Expires ? sizeof(ulong) : 0), Expires = exists },
+            CommandKind.Touch => old with { Bytes = old.Bytes + (exists && !old.Expires ? sizeof(ulong) : 0) },
             _ => tally.SizeOf(key, type, StoredLength(kind, bytes, counter, value), ttl > 0 || (keepsTtl && value.Expires)),
         };
         names.WriteBytes(key);

@@ -145,20 +145,20 @@ public sealed class OverflowTests
     [Fact]
     public async Task A_worker_puts_jobs_back_into_a_full_backlog_at_any_node_and_after_a_failover()
     {
-        await using Shard shard = await Shard.StartAsync(3, [.. Small, "--overflow", "queue:", "--redis-mode", "standalone"]);
+        await using Shard shard = await Shard.StartAsync(3, ["--max-memory", "16MiB", "--redis-mode", "standalone", .. Shard.Steady]);
         Node leader = await shard.LeaderAsync();
         Node follower = shard.Running.First(node => node != leader);
         using RespClient producer = await RespClient.OpenAsync(follower.Port);
         using RespClient near = await RespClient.OpenAsync(leader.Port), far = await RespClient.OpenAsync(follower.Port);
         string job = new('j', 1_500), result = new('r', 20_000);
-        await PushUntilRefusedAsync(200);
+        await PushUntilRefusedAsync(50);
         foreach (RespClient worker in new[] { near, far }) Assert.Equal($"\"{job}\"", await worker.AskAsync("RPOP", Queue));
         await PushUntilRefusedAsync(1);
         Assert.Equal("OK", await near.AskAsync("SET", "queue:result", result));
 
         string push = $"{follower.Url}/redis/rpush/{Queue}";
         await PushUntilRefusedAsync(1);
-        Assert.Contains("OOM", (await follower.Client.SendAsync(HttpMethod.Post, push, new byte[3_000])).Text, StringComparison.Ordinal);
+        Assert.Contains("OOM", (await follower.Client.SendAsync(HttpMethod.Post, push, new byte[200_000])).Text, StringComparison.Ordinal);
         Assert.Equal(200, (await follower.Client.SendAsync(HttpMethod.Post, $"{follower.Url}/redis/rpop/{Queue}")).Status);
         await PushUntilRefusedAsync(1);
         Assert.Equal(200, (await follower.Client.SendAsync(HttpMethod.Post, push, new byte[3_000])).Status);
@@ -173,7 +173,7 @@ public sealed class OverflowTests
             string reply;
             do reply = await producer.AskAsync(["LPUSH", Queue, .. Enumerable.Repeat(job, count)]);
             while (reply.StartsWith(':'));
-            Assert.Contains("--overflow", reply, StringComparison.Ordinal);
+            Assert.StartsWith("-OOM", reply, StringComparison.Ordinal);
         }
     }
 

@@ -6,20 +6,29 @@ namespace Gache.Outside.Queues;
 /// <summary>Each queue drains a backlog at a follower, while leaders are killed (P10). DESIGN.md describes the trial.</summary>
 public sealed class BacklogTests
 {
-    private const string Python = "/usr/bin/python3";
-
     private static readonly string Sources = Path.Combine(ServerBinary.Root, "tests/Gache.Outside/Queues");
+
+    /// <summary>Has Celery and RQ from conda-forge, because Debian's are old.</summary>
+    private static string Python
+    {
+        get
+        {
+            string python = Path.Combine(ReleasedProgram.CacheFolder(), "gache/queues/bin/python");
+            Assert.True(File.Exists(python), $"Celery and RQ are missing at {python}. Run .ci/run outside");
+            return python;
+        }
+    }
 
     [Theory]
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
     [InlineData(BacklogLimit.Quota)]
+    [InlineData(BacklogLimit.Sessions, Explicit = true)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     public async Task Sidekiq_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = Path.Combine(Sources, "sidekiq/backlog.rb");
-        await using BacklogTrial trial =
-            await BacklogTrial.StartAsync("Sidekiq", limit, "queue:,schedule,retry,dead", "/usr/bin/ruby", program);
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("Sidekiq", limit, "/usr/bin/ruby", program);
         trial.StartWorker("/usr/bin/sidekiq", "-r", program);
         await trial.PauseAsync();
         await trial.FillAsync();
@@ -29,17 +38,17 @@ public sealed class BacklogTests
         await trial.CleanAsync();
     }
 
-    /// <summary>Celery keeps no failed jobs, so each job asks for its own retry. In a full backlog it must use Reject for that.</summary>
+    /// <summary>Celery keeps no failed jobs, so each job asks for its own retry.</summary>
     [Theory]
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
     [InlineData(BacklogLimit.Quota)]
+    [InlineData(BacklogLimit.Sessions)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     public async Task Celery_recovers_from_a_backlog(BacklogLimit limit)
     {
         const int Workers = 4;
-        await using BacklogTrial trial = await BacklogTrial.StartAsync("Celery", limit, "celery,unacked", Python, "-m", "backlog");
-        trial.Variables["FULL"] = limit == BacklogLimit.None ? "no" : "yes";
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("Celery", limit, Python, "-m", "backlog");
         trial.Variables["WORKERS"] = $"{Workers}";
         trial.Variables["PYTHONPATH"] = Path.Combine(Sources, "celery");
         trial.Variables["PYTHONDONTWRITEBYTECODE"] = "1";
@@ -55,11 +64,12 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
     [InlineData(BacklogLimit.Quota)]
+    [InlineData(BacklogLimit.Sessions, Explicit = true)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     public async Task BullMQ_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = Path.Combine(Sources, "bullmq/backlog.js");
-        await using BacklogTrial trial = await BacklogTrial.StartAsync("BullMQ", limit, "bull:", "node", program);
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("BullMQ", limit, "node", program);
         trial.Variables["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "bullmq"));
         trial.StartWorker("node", program, "work");
         await trial.PauseAsync();
@@ -73,9 +83,10 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
     [InlineData(BacklogLimit.Quota)]
+    [InlineData(BacklogLimit.Sessions)]
     public async Task RQ_recovers_from_a_backlog(BacklogLimit limit)
     {
-        await using BacklogTrial trial = await BacklogTrial.StartAsync("RQ", limit, "rq:", Python, "-m", "backlog");
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("RQ", limit, Python, "-m", "backlog");
         trial.Variables["PYTHONPATH"] = Path.Combine(Sources, "rq");
         trial.Variables["PYTHONDONTWRITEBYTECODE"] = "1";
         await trial.PauseAsync();
@@ -91,11 +102,12 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Memory)]
     [InlineData(BacklogLimit.Disk)]
     [InlineData(BacklogLimit.Quota)]
+    [InlineData(BacklogLimit.Sessions, Explicit = true)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     public async Task Hangfire_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = ServerBinary.BuiltWithThis("tests/programs/Gache.RedisLibraries", "Gache.RedisLibraries");
-        await using BacklogTrial trial = await BacklogTrial.StartAsync("Hangfire", limit, "{hangfire}:", program, "hangfire-backlog");
+        await using BacklogTrial trial = await BacklogTrial.StartAsync("Hangfire", limit, program, "hangfire-backlog");
         trial.Variables["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0"; // spinning threads would take the processors of the nodes
         await trial.FillAsync();
         trial.StartWorker(program, "hangfire-backlog", "work");

@@ -7,7 +7,6 @@ namespace Gache.Outside.Queues;
 /// <summary>Three nodes, and the steps of one queue through a backlog. DESIGN.md describes the steps.</summary>
 internal sealed class BacklogTrial : IAsyncDisposable
 {
-    /// <summary>A queue counts as long from 100 jobs on.</summary>
     private const int JobsAtLimit = 400;
 
     private const int SmallDiskMiB = 450;
@@ -46,15 +45,13 @@ internal sealed class BacklogTrial : IAsyncDisposable
     /// <summary>Starts the nodes.</summary>
     /// <param name="name">The library.</param>
     /// <param name="limit">The limit that the backlog meets.</param>
-    /// <param name="keys">The library's list for <c>--overflow</c>.</param>
     /// <param name="program">The command that takes the name of a step as its last argument.</param>
-    public static async Task<BacklogTrial> StartAsync(string name, BacklogLimit limit, string keys, params string[] program)
+    public static async Task<BacklogTrial> StartAsync(string name, BacklogLimit limit, params string[] program)
     {
         Assert.True(JobsWithoutLimit > 0 && JobsWithoutLimit % 10 == 0, "GACHE_BACKLOG_JOBS must be a multiple of 10");
-        if (limit == BacklogLimit.Quota) return await StartAsApplicationAsync(name, program);
-        string[] options = limit == BacklogLimit.None
-            ? []
-            : ["--max-memory", "32MiB", "--overflow", $"{keys},{FullBacklog.Queue}", .. Shard.Steady];
+        if (limit is BacklogLimit.Quota or BacklogLimit.Sessions) return await StartAsApplicationAsync(name, limit, program);
+        string[] options = limit == BacklogLimit.None ? [] : ["--max-memory", "32MiB", .. Shard.Steady];
+        if (limit == BacklogLimit.Disk) options = [.. options, "--overflow", FullBacklog.Queue];
         Shard shard = await Shard.StartAsync(2, options);
         var follower = new Node("node3", shard.Folder["node3"], shard.First.Api, options) { From = shard.Folder.Path };
         var trial = new BacklogTrial(name, program, limit, shard, follower);
@@ -120,13 +117,13 @@ internal sealed class BacklogTrial : IAsyncDisposable
         await shard.DisposeAsync();
     }
 
-    private static async Task<BacklogTrial> StartAsApplicationAsync(string name, string[] program)
+    private static async Task<BacklogTrial> StartAsApplicationAsync(string name, BacklogLimit limit, string[] program)
     {
         Shard shard = await Shard.StartWithPasswordAsync("root", Shard.Steady);
         try
         {
             string password = await shard.AddApplicationAsync("shop", memoryBytes: 24 << 20);
-            return new BacklogTrial(name, program, BacklogLimit.Quota, shard, shard.Nodes[^1], password);
+            return new BacklogTrial(name, program, limit, shard, shard.Nodes[^1], password);
         }
         catch
         {

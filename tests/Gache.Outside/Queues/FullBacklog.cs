@@ -1,3 +1,4 @@
+using System.Net;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside.Queues;
@@ -5,7 +6,7 @@ namespace Gache.Outside.Queues;
 /// <summary>The limit that a backlog meets.</summary>
 public enum BacklogLimit
 {
-    /// <summary>The nodes have their default limits, and no list.</summary>
+    /// <summary>The nodes have their default limits.</summary>
     None,
 
     /// <summary>Small jobs have filled the memory.</summary>
@@ -14,8 +15,11 @@ public enum BacklogLimit
     /// <summary>Large jobs have filled the disk of a follower.</summary>
     Disk,
 
-    /// <summary>Small jobs have filled the quota of an application. The nodes have no list.</summary>
+    /// <summary>Small jobs have filled the quota of an application.</summary>
     Quota,
+
+    /// <summary>Sessions have filled such a quota.</summary>
+    Sessions,
 }
 
 /// <summary>A producer that takes all space that workers free, and an application that stores sessions beside it.</summary>
@@ -26,21 +30,27 @@ internal sealed class FullBacklog : IAsyncDisposable
 
     private const int Sessions = 300;
 
+    /// <summary>The web servers have another address than the workers.</summary>
+    private static readonly IPAddress WebServer = IPAddress.Parse("127.0.0.2");
+
     private readonly RespClient client;
     private readonly string job;
+    private readonly bool fillsSessions;
     private readonly List<string> refusedSessions = [];
     private Task running = Task.CompletedTask;
     private volatile bool isEnding;
     private int refusedJobs;
 
-    private FullBacklog(RespClient client, string job) => (this.client, this.job) = (client, job);
+    private FullBacklog(RespClient client, string job, bool fillsSessions) =>
+        (this.client, this.job, this.fillsSessions) = (client, job, fillsSessions);
 
     /// <summary>Pushes jobs until one is refused, and goes on in the background.</summary>
     public static async Task<FullBacklog> StartAsync(Node node, BacklogLimit limit, string? password)
     {
-        var backlog = new FullBacklog(await RespClient.OpenAsync(node.Port), new('j', limit == BacklogLimit.Disk ? 20_000 : 1_500));
+        RespClient client = await RespClient.OpenAsync(new IPEndPoint(IPAddress.Loopback, node.Port), from: WebServer);
+        var backlog = new FullBacklog(client, new('j', limit == BacklogLimit.Disk ? 20_000 : 1_500), limit == BacklogLimit.Sessions);
         if (password is not null) Assert.Equal("OK", await backlog.client.AskAsync("AUTH", password));
-        foreach (int count in new[] { 100, 1 })
+        foreach (int count in new[] { 100, 10, 1 })
         {
             string reply;
             do reply = await backlog.PushAsync(count);
@@ -77,7 +87,9 @@ internal sealed class FullBacklog : IAsyncDisposable
 
     private static bool IsRefusal(string reply) => reply.Split(' ')[0] is "-OOM" or "-MISCONF";
 
-    private Task<string> PushAsync(int count) => client.AskAsync(["LPUSH", Queue, .. Enumerable.Repeat(job, count)]);
+    private Task<string> PushAsync(int count) => client.AskAsync(fillsSessions
+        ? ["MSET", .. Enumerable.Range(0, count).SelectMany(_ => new[] { $"session:{Guid.NewGuid()}", job })]
+        : ["LPUSH", Queue, .. Enumerable.Repeat(job, count)]);
 
     private async Task RunAsync()
     {
@@ -85,7 +97,7 @@ internal sealed class FullBacklog : IAsyncDisposable
         {
             if (IsRefusal(await PushAsync(count: 10))) refusedJobs++;
             string reply = await client.AskAsync("SET", $"session:{round % Sessions}", new string('s', 300 + (round % 7)), "EX", "600");
-            if (IsRefusal(reply)) refusedSessions.Add(reply);
+            if (IsRefusal(reply) && !fillsSessions) refusedSessions.Add(reply);
         }
     }
 }

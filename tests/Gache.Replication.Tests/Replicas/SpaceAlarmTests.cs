@@ -20,7 +20,11 @@ public sealed class SpaceAlarmTests
         while (Write(room, Command.EncodeSet(KeyOf(keys), new byte[8_000])).Refusal is null) keys++;
 
         room.Until("all say so", () => room.Seats.TrueForAll(seat => seat.Replica.Status.Has(AlarmCode.MemoryFull)));
-        Assert.All(room.Seats, seat => Assert.Matches(@"limit of [\d.]+ MiB\.", Assert.Single(seat.Replica.Status.Alarms).Text));
+        foreach (Seat seat in room.Seats)
+        {
+            Alarm alarm = Assert.Single(seat.Replica.Status.Alarms, one => !seat.Leads || one.Code != AlarmCode.BacklogFull);
+            Assert.Matches(@"limit of [\d.]+ MiB\.", alarm.Text);
+        }
 
         for (int i = 0; i < keys; i++) Write(room, Command.EncodeDelete(KeyOf(i)));
         room.Until("it ends", () => !room.Seats.Exists(seat => seat.Replica.Status.Has(AlarmCode.MemoryFull)));

@@ -30,17 +30,17 @@ public sealed class LimitTests
         int jobs = 0;
         string reply;
         while ((reply = await producer.AskAsync("LPUSH", "{b}queue", Job))[0] == ':')
-            Assert.InRange(++jobs, 1, QuotaBytes / Job.Length + 1);
+            Assert.InRange(++jobs, 1, QuotaBytes / Job.Length + 2);
 
-        Assert.StartsWith("-OOM", reply, StringComparison.Ordinal);
+        Assert.Matches("^-OOM .*gache app set --memory", reply);
         Assert.InRange(jobs, QuotaBytes / Job.Length * 9 / 10, int.MaxValue);
 
-        // A worker that starts now has popped nothing yet. Its registration fits, but other keys end at the quota, too.
+        // A worker that starts now has popped nothing yet. Its registration fits, even after pages have taken their part.
+        for (int i = 0; await producer.AskAsync("SET", $"{{b}}page:{i}", Job) == "OK"; i++) Assert.InRange(i, 0, 40);
         await PlayAsync(worker, "SET {b}mutex v NX PX 60000 => OK\nHSET {b}worker birth now => :1\nSADD {b}workers 1 => :1");
         await PlayAsync(worker, "RPUSH {b}server:queues default => :1\nZADD {b}mail:marker 0 0 => :1\nLPUSH {b}reply.pidbox hello => :1");
-        await PlayAsync(producer, "LPUSH {b}queue small => -OOM\nLPUSH {b}short small => -OOM\nHSET {b}:job:1 args small => -OOM");
-        for (int i = 0; await producer.AskAsync("SET", $"{{b}}page{i}", Job) == "OK"; i++) Assert.InRange(i, 0, 30);
-        await PlayAsync(producer, $"SET {{b}}small v => -OOM\nCONFIG GET maxmemory => [\"maxmemory\" \"{QuotaBytes}\"]");
+        await PlayAsync(producer, "LPUSH {b}queue small => -OOM");
+        await PlayAsync(producer, $"SET {{b}}page:99 {Job} => -OOM\nCONFIG GET maxmemory => [\"maxmemory\" \"{QuotaBytes}\"]");
         Assert.Equal(":1", await other.AskAsync("LPUSH", "{b}queue", Job));
         await Polling.UntilAsync(async () => (await cluster.AskAsync(HttpMethod.Get, "/cluster/alarms")).Json.GetRawText()
             is var alarms && alarms.Contains("quota-low", StringComparison.Ordinal) && alarms.Contains("shop", StringComparison.Ordinal));
@@ -54,11 +54,11 @@ public sealed class LimitTests
         }
 
         // A worker's writes end, too.
-        for (int i = 0; (await worker.AskAsync("HSET", "{b}unacked", $"{i}", Job))[0] == ':'; i++) Assert.InRange(i, 0, 60);
+        for (int i = 0; (await worker.AskAsync("HSET", "{b}unacked", $"{i}", Job))[0] == ':'; i++) Assert.InRange(i, 0, 80);
         await cluster.AskAsync(HttpMethod.Patch, "/apps/shop", $$"""{"memoryBytes":{{2 * QuotaBytes}}}""");
-        await PlayAsync(producer, "SET {b}small v => OK");
+        await PlayAsync(producer, $"SET {{b}}page:99 {Job} => OK");
         await cluster.AskAsync(HttpMethod.Patch, "/apps/shop", $$"""{"memoryBytes":{{QuotaBytes}}}""");
-        await PlayAsync(producer, "SET {b}more v => -OOM\nFLUSHDB => OK\nSET {b}more v => OK");
+        await PlayAsync(producer, "LPUSH {b}queue v => -OOM\nFLUSHDB => OK\nLPUSH {b}queue v => :1");
     }
 
     /// <summary>Each web request has a new connection. It ends a session, which gives it an allowance, and enqueues a job.</summary>
@@ -89,7 +89,50 @@ public sealed class LimitTests
 
         string[] replies = await shop.AskLinesAsync([.. Enumerable.Range(0, 1_000).Select(static i => $"SET {{b}}{i} {Job}")]);
 
-        Assert.InRange(replies.Count(static reply => reply == "OK"), QuotaBytes / Job.Length * 9 / 10, QuotaBytes / Job.Length + 1);
+        Assert.InRange(replies.Count(static reply => reply == "OK"), QuotaBytes / Job.Length, QuotaBytes / Job.Length * 106 / 100);
+    }
+
+    [Fact]
+    public async Task Neither_one_large_write_nor_a_move_beside_a_write_passes_the_reserve()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", $$"""{"memoryBytes":{{QuotaBytes}}}"""));
+        string large = new('v', QuotaBytes * 3 / 4);
+        Assert.StartsWith("-OOM", await shop.AskAsync("MSET", "{b}one", large, "{b}two", large), StringComparison.Ordinal);
+
+        const string Script = "redis.call('RPOPLPUSH', KEYS[1], KEYS[1]) return redis.call('RPUSH', KEYS[2], ARGV[1])";
+        await PlayAsync(shop, "RPUSH {b}ring a b => :2");
+        for (int i = 0; (await shop.AskAsync("EVAL", Script, "2", "{b}ring", "{b}results", large[..20_000]))[0] == ':'; i++)
+            Assert.InRange(i * 20_000, 0, QuotaBytes / 4 * 5);
+    }
+
+    [Fact]
+    public async Task The_expiry_of_fields_counts_until_they_go()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", $$"""{"memoryBytes":{{QuotaBytes}}}"""));
+        int batches = 0;
+        while (await shop.AskAsync(["HSETEX", "{b}seen", "EX", "900", "FIELDS", "500", .. FieldsOf(batches)]) == ":1") batches++;
+        long bytes = long.Parse((await shop.AskLineAsync("MEMORY USAGE {b}seen"))[1..], System.Globalization.CultureInfo.InvariantCulture);
+        Assert.InRange(bytes, QuotaBytes, QuotaBytes / 100 * 112);
+
+        await PlayAsync(shop, "HPERSIST {b}seen FIELDS 1 0 => [:1]\nRENAME {b}seen {b}old => OK\nDEL {b}old => :1");
+        await Polling.UntilAsync(async () => await UsedBytesAsync(shop) == 0);
+
+        static IEnumerable<string> FieldsOf(int batch) => Enumerable.Range(batch * 500, 500).SelectMany(static id => new[] { $"{id}", "1" });
+    }
+
+    [Fact]
+    public async Task An_application_keeps_only_its_newest_scripts_stored()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", $$"""{"memoryBytes":{{QuotaBytes}}}"""));
+        RespClient root = await cluster.LogInAsync(0, "root"), elsewhere = await cluster.LogInAsync(1, "root");
+        List<string> hashes = [await root.AskAsync("SCRIPT", "LOAD", "return 'of a user'")];
+        for (int i = 0; i < 7; i++) hashes.Add(await shop.AskAsync("SCRIPT", "LOAD", $"return {i} --{new string('c', 100_000)}"));
+
+        string stored = await elsewhere.AskAsync(["SCRIPT", "EXISTS", .. hashes.Select(static hash => hash.Trim('"'))]);
+        Assert.Equal("[:1 :0 :0 :1 :1 :1 :1 :1]", stored);
     }
 
     [Theory]

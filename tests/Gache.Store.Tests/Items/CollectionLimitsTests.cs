@@ -57,8 +57,8 @@ public sealed class CollectionLimitsTests : IDisposable
     {
         Assert.Equal(removing, RunFull(usedReserve: usedReserve, command: keys =>
         {
-            Open(keys, Queue).RemoveRange(0, 1);
-            Open(keys, Taken).Append(1);
+            keys.Remove(Queue);
+            Open(keys, Taken).Append(1, valueBytes: 20_000);
         }));
         Assert.Equal(working, RunFull(usedReserve: usedReserve, command: keys =>
         {

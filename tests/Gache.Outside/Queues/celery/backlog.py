@@ -5,17 +5,15 @@ import sys
 import threading
 import time
 
-from celery import Celery
-from celery.exceptions import Reject
+from celery import Celery, chord
 
 JOBS = int(os.environ['JOBS'])
 WORKERS = int(os.environ['WORKERS'])
-FULL = os.environ['FULL'] == 'yes'
 PRODUCERS = 4
 PAYLOAD = 'x' * 1000
 
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
-app = Celery('backlog', broker=os.environ['URL'])
+app = Celery('backlog', broker=os.environ['URL'], backend=os.environ['URL'])
 
 # Without a second thread, SIGTERM aborts the job of a solo worker, and Celery loses it on Redis, too.
 threading.Thread(target=threading.Event().wait, daemon=True).start()
@@ -25,20 +23,32 @@ def note(event, number):
     os.write(journal, f'{event} {number} {time.time_ns() // 1_000_000}\n'.encode())
 
 
-@app.task(name='backlog', bind=True, acks_late=True)
+@app.task(name='backlog', bind=True, acks_late=True, ignore_result=True)
 def perform(task, number, payload):
     assert payload == PAYLOAD, f'job {number} is damaged'
     if os.path.exists('hold'):
         note('held', number)
     while os.path.exists('hold'):
         time.sleep(0.1)
-    fails = number % 10 == 3 and not (os.path.exists(f'failed-{number}') if FULL else task.request.retries)
-    note('failed' if fails else 'done', number)
-    if fails and FULL:
-        open(f'failed-{number}', 'w').close()
-        raise Reject('not yet', requeue=True)
+    fails = number % 10 == 3 and not task.request.retries
     if fails:
+        note('failed', number)
         raise task.retry(countdown=1)
+    if number % 20 == 7:  # a chord finishes this job
+        chord(part.s(n) for n in range(3))(finish.s(number))
+    else:
+        note('done', number)
+
+
+@app.task(name='part')
+def part(n):
+    return n
+
+
+@app.task(name='finish')
+def finish(parts, number):
+    assert parts == [0, 1, 2], parts
+    note('done', number)
 
 
 def send(number, queue):

@@ -13,6 +13,7 @@ PAYLOAD = 'x' * 1000
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 redis = Redis.from_url(os.environ['URL'])
 queue = Queue(connection=redis)
+children = Queue('children', connection=redis)  # with two queues, a worker starts a job without a move
 
 
 def perform(number, payload):
@@ -25,13 +26,21 @@ def perform(number, payload):
     while os.path.exists('hold'):
         time.sleep(0.1)
     fails = number % 10 == 3 and not os.path.exists('repaired')
-    os.write(journal, f'{"failed" if fails else "done"} {number} {time.time_ns() // 1_000_000}\n'.encode())
     if fails:
+        note('failed', number)
         raise RuntimeError('not repaired yet')
+    if number % 20 == 7:
+        children.enqueue('backlog.note', 'done', number)
+    else:
+        note('done', number)
+
+
+def note(event, number):
+    os.write(journal, f'{event} {number} {time.time_ns() // 1_000_000}\n'.encode())
 
 
 def work():
-    Worker([queue], connection=redis).work(with_scheduler=True, logging_level='CRITICAL')
+    Worker([children, queue], connection=redis).work(with_scheduler=True, logging_level='CRITICAL')
 
 
 def fill():
