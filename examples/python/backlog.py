@@ -4,7 +4,7 @@
     gache --max-memory 32MiB --overflow queue:
     python3 backlog.py
 
-GACHE names the node. GACHE_PASSWORD is its password. Without --overflow, the node soon refuses both jobs and logins.
+GACHE names the node. GACHE_PASSWORD is its password. Without --overflow, the node soon refuses the jobs.
 """
 import os
 import socket

@@ -31,7 +31,7 @@ public static class KeyMemory
     /// <summary>Returns the memory of an item, given the lengths of its key in the tree and of its value.</summary>
     public static long OfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.ItemHeadBytes + keyBytes + valueBytes;
 
-    /// <summary>Returns the memory of a stored key with its items, as its record alone tells it. That leaves the expiry of fields out.</summary>
+    /// <summary>Returns the memory of a stored key with its items, but without the expiry of its fields.</summary>
     internal static long OfRecord(BlockRecord record) =>
         OfKey(record.Key.Length, record.ValueLength, record.Expires) + (record.IsHead ? record.Head.ItemBytes : 0);
 

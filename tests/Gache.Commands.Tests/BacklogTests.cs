@@ -129,12 +129,15 @@ public sealed class BacklogTests : IDisposable
     {
         Assert.Equal(CommandEnd.NoSpace, Run(Push, percent: 100));
         keys.Credit = new WorkerCredit();
-        Assert.Equal(CommandEnd.NoSpace, Run(Push, percent: 104));
+        Assert.Equal(CommandEnd.NoSpace, Run(Push, percent: 101)); // logins need the rest
+        Assert.Equal(CommandEnd.Done, Run(Push, percent: 100));
+        keys.Credit = new WorkerCredit { HasPopped = true };
+        Assert.Equal(CommandEnd.NoSpace, Run(Push, percent: 112));
         Assert.Equal(2, PushUntilRefused()); // a 64th of 4 % is 1,562 bytes
         Run(Push, percent: 99);
         Assert.Equal(2, PushUntilRefused());
 
-        int PushUntilRefused() => Enumerable.Range(0, 100).TakeWhile(_ => Run(Push, percent: 100) == CommandEnd.Done).Count();
+        int PushUntilRefused() => Enumerable.Range(0, 100).TakeWhile(_ => Run(Push, percent: 108) == CommandEnd.Done).Count();
     }
 
     [Theory]
@@ -263,7 +266,10 @@ public sealed class BacklogTests : IDisposable
     {
         using var tagged = new TestKeys();
         foreach ((string prefix, int count, int bytes) in new[] { ("a", 3_000, 10), ("m", 3_000, 600), ("z", 3_000, 150) })
-            tagged.Run([.. Enumerable.Range(0, count).Select(i => RandomLines.ArgsOf("SET", $"{{app1}}:{prefix}:{i}", new string('v', bytes)))]);
+        {
+            string value = new('v', bytes);
+            tagged.Run([.. Enumerable.Range(0, count).Select(i => RandomLines.ArgsOf("SET", $"{{app1}}:{prefix}:{i}", value))]);
+        }
 
         tagged.Store.Groups.Want(GroupCensus.AllKeys);
         tagged.Store.Groups.Sample();

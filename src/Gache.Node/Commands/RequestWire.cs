@@ -359,7 +359,8 @@ internal static class RequestWire
     }
 
     private static CommandCall? ReadCall(
-        ref ByteReader reader, ReadOnlyMemory<byte> bytes, KnownScripts scripts, int maxReplyBytes, WorkerCredit? last, PoppingClients? pops)
+        ref ByteReader reader, ReadOnlyMemory<byte> bytes, KnownScripts scripts, int maxReplyBytes, WorkerCredit? last,
+        PoppingClients? pops)
     {
         byte flags = reader.ReadByte();
         uint value = reader.ReadUInt32();

@@ -5,7 +5,7 @@ using Gache.Store.WriteLimits;
 
 namespace Gache.Replication.Space;
 
-/// <summary>Gives each batch its limits, and names the groups of keys that fill them. See DESIGN.md, "Backlogs". Owned by the step.</summary>
+/// <summary>Gives each batch its limits, and names the groups that fill them. See DESIGN.md, "Backlogs". Owned by the step.</summary>
 internal sealed class BacklogSpace(StepState state, SpaceWatch space)
 {
     private const long LeastDiskReserveBytes = 1 << 20;
@@ -79,11 +79,11 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
         }
 
         bool isDiskShort = limit is { Kind: LimitKind.Disk, IsReached: true } && !space.IsLow;
-        if (refusedTicks.Count == 0) return isDiskShort ? [new Alarm(AlarmCode.BacklogFull, Describe(GroupCensus.AllKeys, limit.Kind))] : [];
+        if (refusedTicks.Count == 0) return isDiskShort ? [AlarmOf(GroupCensus.AllKeys, limit.Kind)] : [];
         return
         [
             .. refusedTicks.Keys.GroupBy(static one => one.Application, static one => one.Group).Select(groups =>
-                new Alarm(AlarmCode.BacklogFull, Describe(groups.Key, limit.Kind))
+                AlarmOf(groups.Key, limit.Kind) with
                 {
                     Subject = groups.Key == GroupCensus.AllKeys ? limit.Kind.ToString() : NameOf(groups.Key),
                     KeyDetail = $"The refused keys are {string.Join(", ", groups.Select(one => $"{NameOf(one)} ({TypeOf(one)})"))}",
@@ -109,21 +109,23 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     private bool IsNearQuota(int application) => store.Applications.Find(application) is { MaxBytes: > 0 } owner
         && Limit.OfQuota(store.ApplicationSizes().GetValueOrDefault(application)?.Bytes ?? 0, owner.MaxBytes).IsNear;
 
-    /// <summary>A long request calls this on the thread that has borrowed the store. The step reads the table only after the loan.</summary>
+    /// <summary>A long request calls this on the thread that has borrowed the store. The step reads the table after that.</summary>
     private void NoteRefusal(int application, KeyGroup group)
     {
         if (refusedTicks.Count < MaxRefusedGroups || refusedTicks.ContainsKey((application, group)))
             refusedTicks[(application, group)] = state.NowTick;
     }
 
-    private string Describe(int application, LimitKind kind)
+    private Alarm AlarmOf(int application, LimitKind kind)
     {
         (string cause, string cure) = application != GroupCensus.AllKeys
             ? ($"the application {NameOf(application)} has reached its quota", $"run gache app set {NameOf(application)} --memory SIZE")
             : kind == LimitKind.Disk ? ("a voter needs its free disk space for the next snapshot and for a drain", "free some disk space")
             : ("the store has reached its limit", "raise the limit");
-        return $"writes that grow the largest keys are refused, because {cause}. Workers and other keys may use a reserve. "
-            + $"Check that the workers run, delete keys, or {cure}";
+        return new Alarm(
+            AlarmCode.BacklogFull,
+            $"writes that grow the largest keys are refused, because {cause}. Workers and other keys may use a reserve. "
+            + $"Check that the workers run, delete keys, or {cure}");
     }
 
     private string NameOf(int application) => store.Applications.Find(application)?.Name ?? "a removed one";
@@ -151,7 +153,8 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
         (KeyGroup Group, double Share)[] groups = [.. found.TakeWhile(static one => one.Share >= LeastNamedShare).Take(MaxNames)];
         string list = string.Join(", ", groups.Select(one => $"{NameOf(one.Group)} (about {Percent(one.Share)}, {TypeOf(one.Group)})"));
         string others = Percent(Math.Max(0, 1 - groups.Sum(static one => one.Share)));
-        largest = (state.NowTick, (list.Length == 0 ? "" : $"The largest key prefixes are {list}. Other keys have about {others}", applications));
+        string sentences = list.Length == 0 ? "" : $"The largest key prefixes are {list}. Other keys have about {others}";
+        largest = (state.NowTick, (sentences, applications));
         return largest.Value.Texts;
     }
 }

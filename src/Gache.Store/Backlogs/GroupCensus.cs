@@ -1,11 +1,13 @@
 using Gache.Store.Blocks;
+using Gache.Store.Paging;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.WriteLimits;
 
 namespace Gache.Store.Backlogs;
 
 /// <summary>Knows the sizes of groups while the store or an application is near its limit. Only the store's owner may use it.</summary>
-/// <remarks>A sample gives the first sizes. From then on the table reports each record that comes or goes, so they follow exactly.</remarks>
+/// <remarks>A sample gives the first sizes. From then on the table reports each record that comes or goes.</remarks>
 public sealed class GroupCensus
 {
     /// <summary>Stands for the whole store in place of an application.</summary>
@@ -17,10 +19,11 @@ public sealed class GroupCensus
     private const int CalmPercent = 5;
 
     private readonly SlotTable table;
+    private readonly Pager pager;
     private readonly Dictionary<int, Scope> scopes = [];
     private bool hasWork;
 
-    internal GroupCensus(SlotTable table) => this.table = table;
+    internal GroupCensus(SlotTable table, Pager pager) => (this.table, this.pager) = (table, pager);
 
     /// <summary>Is told the application, or <see cref="AllKeys"/>, whose limit has refused a write, and the group that it grows.</summary>
     public Action<int, KeyGroup>? Refused { get; set; }
@@ -43,14 +46,14 @@ public sealed class GroupCensus
     }
 
     /// <summary>Does the same for all applications. A cache is always near its quota, so only a refusal makes it count.</summary>
-    public void FollowQuotas(Settings.ApplicationTable applications)
+    public void FollowQuotas(ApplicationTable applications)
     {
         ArgumentNullException.ThrowIfNull(applications);
         foreach (int id in scopes.Keys)
             if (id != AllKeys && applications.Find(id) is not { MaxBytes: > 0 }) Follow(id, Limit.None);
 
         if (!applications.HasQuotas) return;
-        foreach (Settings.ApplicationOptions one in applications.All)
+        foreach (ApplicationOptions one in applications.All)
         {
             Limit quota = Limit.OfQuota(table.Applications.Of(one.Id), one.MaxBytes);
             if (one.MaxBytes > 0 && (one.Evict is null || !quota.IsNear)) Follow(one.Id, quota);
@@ -61,29 +64,34 @@ public sealed class GroupCensus
     public void Sample()
     {
         if (!hasWork) return;
-        int keys = 0;
+        using PagerMode refusing = pager.Refuse();
+        (int keys, bool areComplete) = (0, true);
         foreach ((int application, Scope scope) in scopes)
         {
             if (scope.Sample is null) (scope.Sample, IsOn, keys) = (new GroupSample(table, application), true, keys + (KeysOfSlice / 4));
-            while (!scope.Sample.IsComplete && keys < KeysOfSlice) keys += scope.Sample.CountNext(scope.Sizes);
+            keys += scope.Sample.Continue(scope.Sizes, KeysOfSlice - keys);
+            areComplete &= scope.Sample.IsComplete;
             if (keys >= KeysOfSlice) return;
         }
 
-        hasWork = false;
+        hasWork = !areComplete;
     }
 
     /// <summary>Returns the groups of the store with their shares from 0 to 1, the largest first; null until they are known.</summary>
     public IEnumerable<(KeyGroup Group, double Share)>? FindLargest()
     {
         if (scopes.GetValueOrDefault(AllKeys) is not { Sample.IsComplete: true } scope) return null;
-        double allBytes = Math.Max(1, Math.Max(scope.Sizes.All.Sum(static one => one.Bytes), Enumerable.Range(0, Slot.Count).Sum(table.BytesOf)));
+        long inSlots = Enumerable.Range(0, Slot.Count).Sum(table.BytesOf);
+        double allBytes = Math.Max(1, Math.Max(scope.Sizes.All.Sum(static one => one.Bytes), inSlots));
         return scope.Sizes.All.OrderByDescending(static one => one.Bytes).Select(one => (one.Group, one.Bytes / allBytes));
     }
 
     /// <summary>Does the work of <see cref="GroupSizes.FindBig"/>. Until the sizes are known, each group counts as big.</summary>
     internal KeyGroup? FindBig(int application, ReadOnlySpan<byte> key, ValueKind kind, bool isNew, long bigBytes)
     {
-        if (scopes.GetValueOrDefault(application) is { Sample.IsComplete: true } scope) return scope.Sizes.FindBig(key, kind, isNew, bigBytes);
+        if (scopes.GetValueOrDefault(application) is { Sample.IsComplete: true } scope)
+            return scope.Sizes.FindBig(key, kind, isNew, bigBytes);
+
         Want(application);
         return GroupSizes.GroupOf(key, kind);
     }

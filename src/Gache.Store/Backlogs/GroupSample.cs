@@ -1,25 +1,26 @@
 using Gache.Store.Blocks;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Backlogs;
 
-/// <summary>Estimates the first sizes of groups from some hundred slots. It reads one slot at a time, and can repeat that.</summary>
+/// <summary>Estimates the first sizes of groups from some hundred slots. It never waits for the disk.</summary>
 internal sealed class GroupSample
 {
     /// <summary>So many slots are chosen by their size, and as many by chance. So a slot with a large share is always among them.</summary>
     private const int Draws = 256;
 
-    /// <summary>A slot with more keys is probed at several places. A hash tag may have put all keys there, in the order of their names.</summary>
+    /// <summary>A slot with more keys is probed at several places. A hash tag may have put all keys there, sorted by name.</summary>
     private const int MaxKeysOfWholeSlot = 64;
 
     private const int KeysOfProbe = 16;
     private const int MaxProbes = 64;
+    private const int MaxReadsAtOnce = 32;
     private const double GoldenStep = 0.618_033_988_75;
 
     private readonly SlotTable table;
     private readonly int application;
-    private readonly Queue<(int Slot, double Weight, int Probes)> left = new();
-    private readonly List<(byte[] Key, ValueKind Kind, long Bytes, double Weight)> found = []; // in the present slot
+    private readonly List<Draw> left = [];
 
     /// <summary>Chooses the slots.</summary>
     /// <param name="table">The records.</param>
@@ -36,7 +37,8 @@ internal sealed class GroupSample
             double chance = Math.Min(1, bySize + (Draws / (double)slots.Length));
             if ((sum += chance) < 1) continue;
             sum--;
-            left.Enqueue((slot, 1 / chance, (int)Math.Clamp(bySize, 2, MaxProbes)));
+            int probes = table.KeyCountOf(slot) > MaxKeysOfWholeSlot ? (int)Math.Clamp(bySize, 2, MaxProbes) : 1;
+            left.Add(new Draw(slot, 1 / chance, probes, Offset: left.Count * GoldenStep % 1));
         }
 
         bool HasKeys(int slot)
@@ -52,54 +54,110 @@ internal sealed class GroupSample
     /// <summary>True once all chosen slots are counted.</summary>
     public bool IsComplete => left.Count == 0;
 
-    /// <summary>Counts the next slot, and returns the number of keys that it has read. If a read throws, nothing is counted.</summary>
-    public int CountNext(GroupSizes sizes)
+    /// <summary>Counts further slots, and returns the number of keys that it has read. Searches must refuse cold data.</summary>
+    /// <param name="sizes">Takes the keys.</param>
+    /// <param name="maxKeys">No further slot begins after so many keys.</param>
+    public int Continue(GroupSizes sizes, int maxKeys)
     {
-        (int slot, double slotWeight, int probes) = left.Peek();
-        found.Clear();
-        long keys = table.KeyCountOf(slot);
-        if (keys > MaxKeysOfWholeSlot && table.Blocks.RootOf(slot).Level > 0)
+        int keys = 0;
+        for (int i = left.Count - 1, reads = 0; i >= 0 && keys < maxKeys && reads < MaxReadsAtOnce; i--)
         {
-            double offset = left.Count * GoldenStep % 1;
-            for (int i = 0; i < probes; i++) Read(slot, KeyAt(slot, (i + offset) / probes), KeysOfProbe);
-        }
-        else if (keys > 0) Read(slot, default, int.MaxValue);
+            Draw draw = left[i];
+            if (draw.Awaited is { IsDone: false } || !TryRead(draw))
+            {
+                reads++;
+                continue;
+            }
 
-        double keysOfWeight = keys / found.Sum(static one => one.Weight);
-        foreach ((byte[] key, ValueKind kind, long bytes, double weight) in found)
-        {
-            if (application != 0 && Databases.ApplicationOf(key) != application) continue;
-            bool isSingular = bytes > table.BytesOf(slot) / MaxProbes && found.Count < keys && keys > Draws;
-            sizes.Count(key, kind, bytes, slotWeight * (isSingular ? 1 : weight * keysOfWeight));
+            Count(draw, sizes);
+            keys += draw.Found.Count;
+            left.RemoveAt(i);
         }
 
-        left.Dequeue();
-        return found.Count;
+        return keys;
+    }
+
+    /// <summary>Reads the rest of a slot's probes. Returns false at a cold leaf; the next call goes on there.</summary>
+    private bool TryRead(Draw draw)
+    {
+        try
+        {
+            for (; draw.DoneProbes < draw.Probes && table.KeyCountOf(draw.Slot) > 0; draw.DoneProbes++) ReadProbe(draw);
+            return true;
+        }
+        catch (ColdDataException cold)
+        {
+            draw.Awaited = cold.Read;
+            return false;
+        }
+    }
+
+    private void ReadProbe(Draw draw)
+    {
+        List<SampledKey> found = draw.Found;
+        int most = draw.Probes == 1 ? MaxKeysOfWholeSlot : KeysOfProbe;
+        var cursor = default(BlockCursor);
+        if (found.Count > draw.FirstOfProbe) cursor.SeekBehind(table.Blocks, draw.Slot, found[^1].Key);
+        else if (draw.Probes == 1) cursor.SeekFrom(table.Blocks, draw.Slot, default);
+        else cursor.SeekFrom(table.Blocks, draw.Slot, KeyAt(draw.Slot, (draw.DoneProbes + draw.Offset) / draw.Probes));
+
+        while (!cursor.IsAtEnd && found.Count - draw.FirstOfProbe < most)
+        {
+            BlockRecord record = cursor.Record;
+            found.Add(new SampledKey(record.Key.ToArray(), GroupSizes.KindOf(record), KeyMemory.OfRecord(record), record.Length));
+            if (found.Count - draw.FirstOfProbe < most) cursor.MoveNext();
+        }
+
+        // Leaves have about the same length, so a probe among short records stands for more keys.
+        double length = found.Skip(draw.FirstOfProbe).Sum(static one => one.Length);
+        for (; draw.FirstOfProbe < found.Count; draw.FirstOfProbe++) found[draw.FirstOfProbe].Weight = 1 / length;
     }
 
     /// <summary>Returns a key at about this share of a tree's leaves. It reads only inner blocks.</summary>
     private unsafe byte[] KeyAt(int slot, double share)
     {
-        for (Block block = table.Blocks.RootOf(slot); ; share %= 1)
+        for (Block block = table.Blocks.RootOf(slot); block.Level > 0; share %= 1)
         {
             int child = Math.Min(block.Count - 1, (int)(share *= block.Count));
             if (block.Level == 1) return block[child].Key.ToArray();
             block = new Block(block[child].Child);
         }
+
+        return [];
     }
 
-    /// <summary>Leaves have about the same length, so a probe among short records stands for more keys.</summary>
-    private void Read(int slot, ReadOnlySpan<byte> from, int most)
+    /// <summary>A key with a large part of its slot stands only for itself. The slot cannot have many of that size.</summary>
+    private void Count(Draw draw, GroupSizes sizes)
     {
-        (int first, long length) = (found.Count, 0);
-        var cursor = default(BlockCursor);
-        for (cursor.SeekFrom(table.Blocks, slot, from); !cursor.IsAtEnd && found.Count - first < most; cursor.MoveNext())
+        long keys = table.KeyCountOf(draw.Slot);
+        double keysOfWeight = keys / draw.Found.Sum(static one => one.Weight);
+        foreach (SampledKey one in draw.Found)
         {
-            BlockRecord record = cursor.Record;
-            found.Add((record.Key.ToArray(), GroupSizes.KindOf(record), KeyMemory.OfRecord(record), 0));
-            length += record.Length;
+            if (one.Weight * keys == 0 || (application != 0 && Databases.ApplicationOf(one.Key) != application)) continue;
+            bool isSingular = keys > Draws && one.Bytes > table.BytesOf(draw.Slot) / MaxProbes;
+            sizes.Count(one.Key, one.Kind, one.Bytes, draw.Weight * (isSingular ? 1 : one.Weight * keysOfWeight));
         }
+    }
 
-        for (int i = first; i < found.Count; i++) found[i] = found[i] with { Weight = 1.0 / length };
+    /// <summary>A chosen slot, and the keys that were read there so far.</summary>
+    /// <param name="Slot">The slot.</param>
+    /// <param name="Weight">The number of slots that it stands for.</param>
+    /// <param name="Probes">The number of places at which it is read; 1 to read it whole.</param>
+    /// <param name="Offset">Shifts these places, from 0 to 1, so that they differ between slots.</param>
+    private sealed record Draw(int Slot, double Weight, int Probes, double Offset)
+    {
+        public List<SampledKey> Found { get; } = [];
+
+        public int DoneProbes { get; set; }
+
+        /// <summary>The index in <see cref="Found"/> at which the present probe begins.</summary>
+        public int FirstOfProbe { get; set; }
+
+        public PageJob? Awaited { get; set; }
+    }
+
+    private sealed record SampledKey(byte[] Key, ValueKind Kind, long Bytes, int Length)
+    {
+        public double Weight { get; set; }
     }
 }

@@ -5,7 +5,7 @@ namespace Gache.Store.Backlogs;
 /// <summary>Keys that a limit counts together. See WriteLimits/DESIGN.md, "Groups".</summary>
 /// <param name="Database">Their database; <see cref="Databases.None"/> for gache's own keys.</param>
 /// <param name="Kind">Their type.</param>
-/// <param name="Name">Their prefix, or the name of the only key. It is cut to printable bytes, and empty if they have none in common.</param>
+/// <param name="Name">Their prefix, or the name of the only key, cut to printable bytes; empty if they have none in common.</param>
 public sealed record KeyGroup(int Database, ValueKind Kind, string Name)
 {
     private const int MaxNameBytes = 64;

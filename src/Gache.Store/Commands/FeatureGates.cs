@@ -10,7 +10,7 @@ public static class FeatureGates
     /// <summary>A refusal at a limit has its cause as a code. A peer without this reads the cause from the text.</summary>
     public const uint LimitCauses = 11;
 
-    /// <summary>A forwarded call names its client, and the reply says whether it has popped. A peer without this cannot read that.</summary>
+    /// <summary>A forwarded call names its client, and its reply tells of a pop. A peer without this cannot read that.</summary>
     public const uint ForwardedClients = 11;
 
     /// <summary>A leader says that a script which it hands back has begun to write. A peer without this cannot read that answer.</summary>

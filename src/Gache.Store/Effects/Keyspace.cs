@@ -131,7 +131,7 @@ public abstract class Keyspace
     /// <summary>Returns the quota of an application in bytes; 0 if it has none.</summary>
     public virtual long QuotaOf(int application) => 0;
 
-    /// <summary>Begins a part of the command that moves or claims items. No limit refuses its own growth. Dispose the result at its end.</summary>
+    /// <summary>Begins a part of the command that moves or claims items. No limit refuses its growth. Dispose the result after it.</summary>
     public virtual MoveScope BeginMove() => default;
 
     /// <summary>Notes that the present command shortens a list, blocks on one, or reads as a consumer group.</summary>
@@ -139,12 +139,12 @@ public abstract class Keyspace
     {
     }
 
-    /// <summary>Notes that the present command trims so many items off a list or a sorted set. The limits take that for no removal.</summary>
+    /// <summary>Notes that the present command trims so many items off a list or a sorted set. That counts as no removal.</summary>
     public virtual void NoteTrim(long items)
     {
     }
 
-    /// <summary>Notes that the present command removes something, although no key may get shorter. It may then use the whole reserve.</summary>
+    /// <summary>Notes that the present command removes something, although no key may get shorter. It may use the whole reserve.</summary>
     public virtual void NoteRemoval()
     {
     }

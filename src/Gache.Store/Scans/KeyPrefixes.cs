@@ -18,7 +18,7 @@ public static class KeyPrefixes
     private static readonly SearchValues<byte> GroupWordEnds = SearchValues.Create(":/-_.{}|#=@ "u8);
     private static readonly SearchValues<byte> HexDigits = SearchValues.Create("0123456789abcdefABCDEF"u8);
 
-    /// <summary>Returns the length of the part before a name's first id, such as <c>rq:job:</c>; 0 if it has no id, or begins with it.</summary>
+    /// <summary>Returns the length of the part before a name's first id, such as <c>rq:job:</c>; 0 if there is no such part.</summary>
     /// <remarks>Keys of one type that agree in this part are one group. The braces of a hash tag only separate words.</remarks>
     public static int GroupLengthIn(ReadOnlySpan<byte> name)
     {

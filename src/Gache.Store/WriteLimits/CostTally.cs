@@ -7,7 +7,7 @@ using Gache.Store.Settings;
 namespace Gache.Store.WriteLimits;
 
 /// <summary>Computes the cost of a plain write or a rehearsed command from the sizes of the keys that it changes.</summary>
-/// <remarks>For each command, call <see cref="Begin"/>, then <see cref="NoteGrowth"/>, each <see cref="NoteKey"/>, and <see cref="End"/>.</remarks>
+/// <remarks>The order is <see cref="Begin"/>, <see cref="NoteGrowth"/>, each <see cref="NoteKey"/>, and <see cref="End"/>.</remarks>
 internal sealed class CostTally(KeyValueStore store)
 {
     /// <summary>A hash with no more fields is a job or a session. Its new fields are no backlog.</summary>
@@ -80,14 +80,17 @@ internal sealed class CostTally(KeyValueStore store)
 
     /// <summary>Returns the size of a stored key; the default if no limit needs it.</summary>
     public KeySize CountedSizeOf(BlockRecord record) =>
-        IsNear || QuotaOwnerOf(record.Key) is not null || (limits.Indexed is not null && IsIndexed(record.Key, KeyValueStore.KindOf(record)))
+        IsNear || QuotaOwnerOf(record.Key) is not null
+        || (limits.Indexed is not null && IsIndexed(record.Key, KeyValueStore.KindOf(record)))
             ? SizeOf(record)
             : default;
 
     /// <summary>Returns a growth of a key that the node's limit and its quota allow any writer.</summary>
     public long FreeBytesFor(ReadOnlySpan<byte> key) => Math.Min(
         limits.Node.MaxBytes - Present.Node.UsedBytes,
-        QuotaOwnerOf(key) is { } owner ? Limit.OfQuota(store.Table.Applications.Of(owner.Id), owner.MaxBytes).BytesUntilNear : long.MaxValue);
+        QuotaOwnerOf(key) is { } owner
+            ? Limit.OfQuota(store.Table.Applications.Of(owner.Id), owner.MaxBytes).BytesUntilNear
+            : long.MaxValue);
 
     /// <summary>Notes the net growth of the records by the command.</summary>
     /// <param name="growthBytes">The growth.</param>
@@ -154,7 +157,8 @@ internal sealed class CostTally(KeyValueStore store)
             store.Groups.Refused?.Invoke(GroupCensus.AllKeys, group);
     }
 
-    private KeyGroup? FindBigGroup(int application, in Limit limit, long growthBytes, ReadOnlySpan<byte> key, in KeySize old, in KeySize now)
+    private KeyGroup? FindBigGroup(
+        int application, in Limit limit, long growthBytes, ReadOnlySpan<byte> key, in KeySize old, in KeySize now)
     {
         if (limit.UsedBytes + growthBytes <= limit.MaxBytes) return null;
         long bigBytes = GrowthRule.BigBytesAt(limit);
@@ -169,7 +173,7 @@ internal sealed class CostTally(KeyValueStore store)
         Databases.ApplicationOf(key) is > 0 and var id && store.Applications.Find(id) is { MaxBytes: > 0 } owner ? owner : null;
 
     /// <summary>The facts about the present command.</summary>
-    /// <remarks><c>MovedBytes</c> is null unless it moves or claims. <c>OfApplications</c> is the size of all applications before it.</remarks>
+    /// <remarks><c>MovedBytes</c> is null unless it moves or claims. <c>OfApplications</c> is their size before the command.</remarks>
     private record struct Facts(
         int Keys, long RemovedItems, long ListItems, long? MovedBytes, long OfApplications, bool Removes, bool ReplacesHidden,
         bool LengthensStream, bool Pops, bool IsMade);

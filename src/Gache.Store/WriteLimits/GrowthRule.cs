@@ -24,11 +24,14 @@ internal static class GrowthRule
         int steps = StepsOf(cost, addsToBigGroup);
         long ceiling = BytesAt(limit, steps), top = BytesAt(limit, Math.Min(AllSteps, steps + OverdraftSteps));
 
+        // Each new connection of a producer may overdraw. They would take nearly all the space of logins, so they get one step.
+        long distance = (steps == 0 ? BytesAt(limit, 1) : top) - limit.UsedBytes;
+
         // The write that reaches the limit may be large, but half of the reserve must stay for others.
         if (limit.UsedBytes < limit.MaxBytes) top = Math.Max(top, limit.MaxBytes + (limit.ReserveBytes / 2));
         return after > top ? Admission.Refused
             : limit.UsedBytes < ceiling ? Admission.Passes
-            : cost.OverdraftBytes < (top - limit.UsedBytes) / OverdraftDivisor ? Admission.Overdraws
+            : cost.OverdraftBytes < distance / OverdraftDivisor ? Admission.Overdraws
             : Admission.Refused;
     }
 

@@ -14,7 +14,7 @@ public sealed class WorkerCredit(ulong client = 0, PoppingClients? pops = null)
     /// <summary>The client of the connection; 0 if it is not known.</summary>
     public ulong Client => client;
 
-    /// <summary>The bytes that the connection has taken out, and has not added again. Its next push may be the second half of a move.</summary>
+    /// <summary>The bytes that the connection has taken out, and not added again. Its next push may complete a move.</summary>
     public int TakenBytes { get; set; }
 
     /// <summary>The bytes that it has added above its ceiling, since its last write below the limit.</summary>

@@ -119,7 +119,8 @@ public sealed class LimitTests
         await PlayAsync(shop, "HPERSIST {b}seen FIELDS 1 0 => [:1]\nRENAME {b}seen {b}old => OK\nDEL {b}old => :1");
         await Polling.UntilAsync(async () => await UsedBytesAsync(shop) == 0);
 
-        static IEnumerable<string> FieldsOf(int batch) => Enumerable.Range(batch * 500, 500).SelectMany(static id => new[] { $"{id}", "1" });
+        static IEnumerable<string> FieldsOf(int batch) =>
+            Enumerable.Range(batch * 500, 500).SelectMany(static id => new[] { $"{id}", "1" });
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Store.Backlogs;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Items;
@@ -125,6 +126,26 @@ public sealed class PagerTests : IDisposable
         capture.Abandon();
 
         Assert.Equal((reads, 0, 0), (store.Pager.ReadCount, store.Pager.UsedFileBytes, store.DataBytes));
+    }
+
+    [Fact]
+    public void The_sample_of_groups_waits_for_no_cold_leaf()
+    {
+        Fill(valueBytes: 300);
+        long waits = store.Pager.BlockingReads;
+        store.Groups.Want(GroupCensus.AllKeys);
+        int slices = 0;
+        for (; store.Groups.FindLargest() is null; slices++)
+        {
+            Assert.InRange(slices, 0, 500);
+            store.Groups.Sample();
+            Assert.Equal(waits, store.Pager.BlockingReads);
+            disk.RunJobs();
+            store.Trim(waits: true);
+        }
+
+        Assert.True(slices > 1);
+        Assert.InRange(store.Groups.FindLargest()!.First().Share, 0.9, 1);
     }
 
     [Fact]
