@@ -93,16 +93,7 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
 
     private static string Percent(double share) => FormattableString.Invariant($"{100 * share:F0} %");
 
-    private static string TypeOf(KeyGroup group) => group.Kind switch
-    {
-        ValueKind.String => "string",
-        ValueKind.Hash => "hash",
-        ValueKind.List => "list",
-        ValueKind.Set => "set",
-        ValueKind.SortedSet => "sorted set",
-        ValueKind.Stream => "stream",
-        _ => "JSON",
-    };
+    private static string TypeOf(KeyGroup group) => group.Kind == ValueKind.SortedSet ? "sorted set" : $"{group.Kind}".ToLowerInvariant();
 
     private bool IsEvicting(in Limit limit) => limit.Kind != LimitKind.Disk && state.Evictor is { WillFreeMemory: true };
 

@@ -16,6 +16,8 @@ internal sealed class GroupSample
     private const int KeysOfProbe = 16;
     private const int MaxProbes = 64;
     private const int MaxReadsAtOnce = 32;
+    private const int ProbesOfColdSlot = 4;
+    private const int MaxWaitsOfProbe = 4;
     private const double GoldenStep = 0.618_033_988_75;
 
     private readonly SlotTable table;
@@ -38,7 +40,7 @@ internal sealed class GroupSample
             if ((sum += chance) < 1) continue;
             sum--;
             int probes = table.KeyCountOf(slot) > MaxKeysOfWholeSlot ? (int)Math.Clamp(bySize, 2, MaxProbes) : 1;
-            left.Add(new Draw(slot, 1 / chance, probes, Offset: left.Count * GoldenStep % 1));
+            left.Add(new Draw(slot, 1 / chance, Offset: left.Count * GoldenStep % 1) { Probes = probes });
         }
 
         bool HasKeys(int slot)
@@ -80,45 +82,59 @@ internal sealed class GroupSample
     /// <summary>Reads the rest of a slot's probes. Returns false at a cold leaf; the next call goes on there.</summary>
     private bool TryRead(Draw draw)
     {
-        try
+        while (draw.DoneProbes < draw.Probes && table.KeyCountOf(draw.Slot) > 0)
         {
-            for (; draw.DoneProbes < draw.Probes && table.KeyCountOf(draw.Slot) > 0; draw.DoneProbes++) ReadProbe(draw);
-            return true;
+            (int first, double leaves) = (draw.Found.Count, 1);
+            try
+            {
+                double share = (draw.DoneProbes + draw.Offset) / draw.Probes;
+                ReadProbe(draw, draw.Probes == 1 ? [] : KeyAt(draw.Slot, share, out leaves));
+            }
+            catch (ColdDataException cold)
+            {
+                // One leaf may leave memory while the next one is read. So a probe ends with its first, and no slot is read whole.
+                if (draw.Probes == 1 && draw.Found.Count > 0)
+                {
+                    draw.Found.Clear();
+                    draw.Probes = ProbesOfColdSlot;
+                }
+
+                draw.Awaited = cold.Read;
+                if (draw.Found.Count == first && ++draw.Waits < MaxWaitsOfProbe * draw.Probes) return false;
+            }
+
+            // Leaves have about the same length, so a probe among short records stands for more keys.
+            double length = draw.Found.Skip(first).Sum(static one => one.Length);
+            for (int i = first; i < draw.Found.Count; i++) draw.Found[i].Weight = leaves / length;
+            draw.DoneProbes++;
         }
-        catch (ColdDataException cold)
-        {
-            draw.Awaited = cold.Read;
-            return false;
-        }
+
+        return true;
     }
 
-    private void ReadProbe(Draw draw)
+    private void ReadProbe(Draw draw, ReadOnlySpan<byte> from)
     {
-        List<SampledKey> found = draw.Found;
-        int most = draw.Probes == 1 ? MaxKeysOfWholeSlot : KeysOfProbe;
         var cursor = default(BlockCursor);
-        if (found.Count > draw.FirstOfProbe) cursor.SeekBehind(table.Blocks, draw.Slot, found[^1].Key);
-        else if (draw.Probes == 1) cursor.SeekFrom(table.Blocks, draw.Slot, default);
-        else cursor.SeekFrom(table.Blocks, draw.Slot, KeyAt(draw.Slot, (draw.DoneProbes + draw.Offset) / draw.Probes));
-
-        while (!cursor.IsAtEnd && found.Count - draw.FirstOfProbe < most)
+        cursor.SeekFrom(table.Blocks, draw.Slot, from);
+        for (int more = draw.Probes == 1 ? MaxKeysOfWholeSlot : KeysOfProbe; !cursor.IsAtEnd; cursor.MoveNext())
         {
             BlockRecord record = cursor.Record;
-            found.Add(new SampledKey(record.Key.ToArray(), GroupSizes.KindOf(record), KeyMemory.OfRecord(record), record.Length));
-            if (found.Count - draw.FirstOfProbe < most) cursor.MoveNext();
+            draw.Found.Add(new SampledKey(record.Key.ToArray(), GroupSizes.KindOf(record), KeyMemory.OfRecord(record), record.Length));
+            if (--more == 0) break;
         }
-
-        // Leaves have about the same length, so a probe among short records stands for more keys.
-        double length = found.Skip(draw.FirstOfProbe).Sum(static one => one.Length);
-        for (; draw.FirstOfProbe < found.Count; draw.FirstOfProbe++) found[draw.FirstOfProbe].Weight = 1 / length;
     }
 
-    /// <summary>Returns a key at about this share of a tree's leaves. It reads only inner blocks.</summary>
-    private unsafe byte[] KeyAt(int slot, double share)
+    /// <summary>Returns a key at about this share of a tree. It reads only inner blocks.</summary>
+    /// <param name="slot">The tree.</param>
+    /// <param name="share">From 0 to 1.</param>
+    /// <param name="leaves">The number of leaves if all blocks were as full as those on the way. A fuller part is met less often.</param>
+    private unsafe byte[] KeyAt(int slot, double share, out double leaves)
     {
+        leaves = 1;
         for (Block block = table.Blocks.RootOf(slot); block.Level > 0; share %= 1)
         {
             int child = Math.Min(block.Count - 1, (int)(share *= block.Count));
+            leaves *= block.Count;
             if (block.Level == 1) return block[child].Key.ToArray();
             block = new Block(block[child].Child);
         }
@@ -133,7 +149,7 @@ internal sealed class GroupSample
         double keysOfWeight = keys / draw.Found.Sum(static one => one.Weight);
         foreach (SampledKey one in draw.Found)
         {
-            if (one.Weight * keys == 0 || (application != 0 && Databases.ApplicationOf(one.Key) != application)) continue;
+            if (keys == 0 || (application != 0 && Databases.ApplicationOf(one.Key) != application)) continue;
             bool isSingular = keys > Draws && one.Bytes > table.BytesOf(draw.Slot) / MaxProbes;
             sizes.Count(one.Key, one.Kind, one.Bytes, draw.Weight * (isSingular ? 1 : one.Weight * keysOfWeight));
         }
@@ -142,16 +158,17 @@ internal sealed class GroupSample
     /// <summary>A chosen slot, and the keys that were read there so far.</summary>
     /// <param name="Slot">The slot.</param>
     /// <param name="Weight">The number of slots that it stands for.</param>
-    /// <param name="Probes">The number of places at which it is read; 1 to read it whole.</param>
-    /// <param name="Offset">Shifts these places, from 0 to 1, so that they differ between slots.</param>
-    private sealed record Draw(int Slot, double Weight, int Probes, double Offset)
+    /// <param name="Offset">Shifts the places of its probes, from 0 to 1, so that they differ between slots.</param>
+    private sealed record Draw(int Slot, double Weight, double Offset)
     {
         public List<SampledKey> Found { get; } = [];
 
+        /// <summary>The number of places at which it is read; 1 to read it whole.</summary>
+        public required int Probes { get; set; }
+
         public int DoneProbes { get; set; }
 
-        /// <summary>The index in <see cref="Found"/> at which the present probe begins.</summary>
-        public int FirstOfProbe { get; set; }
+        public int Waits { get; set; }
 
         public PageJob? Awaited { get; set; }
     }

@@ -131,7 +131,7 @@ public abstract class Keyspace
     /// <summary>Returns the quota of an application in bytes; 0 if it has none.</summary>
     public virtual long QuotaOf(int application) => 0;
 
-    /// <summary>Begins a part of the command that moves or claims items. No limit refuses its growth. Dispose the result after it.</summary>
+    /// <summary>Begins a move or a claim of items. No limit refuses its own growth. Dispose the result after it.</summary>
     public virtual MoveScope BeginMove() => default;
 
     /// <summary>Notes that the present command shortens a list, blocks on one, or reads as a consumer group.</summary>
