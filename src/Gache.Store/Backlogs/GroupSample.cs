@@ -131,15 +131,17 @@ internal sealed class GroupSample
     private unsafe byte[] KeyAt(int slot, double share, out double leaves)
     {
         leaves = 1;
+        ReadOnlySpan<byte> from = default; // a first child has the bound of its parent
         for (Block block = table.Blocks.RootOf(slot); block.Level > 0; share %= 1)
         {
             int child = Math.Min(block.Count - 1, (int)(share *= block.Count));
             leaves *= block.Count;
-            if (block.Level == 1) return block[child].Key.ToArray();
+            if (child > 0) from = block[child].Key;
+            if (block.Level == 1) break;
             block = new Block(block[child].Child);
         }
 
-        return [];
+        return from.ToArray();
     }
 
     /// <summary>A key with a large part of its slot stands only for itself. The slot cannot have many of that size.</summary>

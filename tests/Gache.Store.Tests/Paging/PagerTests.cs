@@ -141,7 +141,7 @@ public sealed class PagerTests : IDisposable
             store.Groups.Sample();
             Assert.Equal(waits, store.Pager.BlockingReads);
             disk.RunJobs();
-            store.Trim(waits: true);
+            store.EndStep();
         }
 
         Assert.True(slices > 1);
