@@ -152,6 +152,7 @@ public sealed class CommandCall
         {
             ref readonly Invocation command = ref commands[i];
             (context.Keys, context.Script) = (context.Keys.In(command.Database), command.Script);
+            context.Stored.FreeReadData();
             (int errors, int from) = (context.Reply.Errors, context.Replies.Length);
             if (context.HasJson || !command.Row.NeedsJson) command.Row.Run!(context, command.Args);
             else context.Refuse(MissingCommands.ErrorOf(command.Args, isTurnedOff: true)); // since the client's node has checked it

@@ -12,6 +12,18 @@ public interface IDocuments
     /// <summary>Gets whether <see cref="IsHidden"/> can be true, as while slots move.</summary>
     bool HidesKeys { get; }
 
+    /// <summary>Gets whether <see cref="TryOpen"/> may wait for a disk, unless the document was loaded.</summary>
+    bool MayBeOnDisk { get; }
+
+    /// <summary>Gets whether all documents since <see cref="BeginLoads"/> were in memory. If not, load them again in the next slice.</summary>
+    bool AreLoaded { get; }
+
+    /// <summary>Begins a series of loads.</summary>
+    void BeginLoads();
+
+    /// <summary>Begins to read a document from disk, if it is there. Returns false if the series should end.</summary>
+    bool Load(ReadOnlySpan<byte> key);
+
     /// <summary>Returns whether searches must treat an indexed key as absent. It leaves the current key as it is.</summary>
     bool IsHidden(ReadOnlySpan<byte> key);
 

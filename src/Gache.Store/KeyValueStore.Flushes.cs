@@ -4,6 +4,7 @@ using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
 using Gache.Store.Flushes;
+using Gache.Store.Paging;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -66,10 +67,11 @@ public sealed partial class KeyValueStore
             foreach (int database in databases)
             {
                 byte[] prefix = Databases.PrefixOf(database).ToArray();
-                for (int slot = first; slot <= last; slot++)
+                for (int slot = first, steps = 0; slot <= last; slot++)
                 {
                     Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} flushes a slot that this shard does not serve");
                     if (database > 0 ? table.Reserved.KeysOf(database, slot) == 0 : table.Blocks.IsEmpty(slot)) continue;
+                    ReadAhead(ref steps, slot, after: default, last, prefix);
                     DeleteRange(new(prefix, new ScanPosition(slot, default), slot, int.MaxValue, Slot.Count));
                 }
             }
@@ -81,8 +83,14 @@ public sealed partial class KeyValueStore
     {
         int[] databases = DatabasesWithRecords(flush);
         var keys = new ReadOnlyMemory<byte>[MaxExpected];
-        foreach (int[] slots in SlotsWithRecords(flush, databases).Chunk(MaxExpected))
+        int[] all = [.. SlotsWithRecords(flush, databases)];
+        int done = 0, loaded = 0;
+        foreach (int[] slots in all.Chunk(MaxExpected))
         {
+            var loads = new Loads(isGuess: true);
+            for (done += slots.Length; table.Blocks.ColdBytes > 0 && loaded < Math.Min(all.Length, done + WalkAhead.SliceTrees); loaded++)
+                LoadChange(all[loaded], FlushTombstone.KeyIn(all[loaded]), Removal, replaces: false, ref loads);
+
             for (int i = 0; i < slots.Length; i++) keys[i] = FlushTombstone.KeyIn(slots[i]);
             Expect(keys.AsSpan(0, slots.Length), slots, areWritten: true);
             foreach (int slot in slots)
@@ -100,12 +108,14 @@ public sealed partial class KeyValueStore
     private void SweepFlushedKeys()
     {
         if (!HasFlushedKeys) return;
-        for (int work = table.Flushed.TombstoneOf(table.Flushed.FirstSlot)!.SliceWork; work > 0 && HasFlushedKeys;)
+        int ofTombstones = 0;
+        for (int work = table.Flushed.TombstoneOf(table.Flushed.FirstSlot)!.SliceWork, steps = 0; work > 0 && HasFlushedKeys;)
         {
             int slot = table.Flushed.FirstSlot;
             FlushTombstone tombstone = table.Flushed.TombstoneOf(slot)!;
             work--; // the change of the tombstone
-            if (SweepFirstDatabase(slot, tombstone, ref work) is { } passed) PutTombstone(slot, tombstone with { After = passed });
+            ReadAhead(ref ofTombstones, slot, after: default, Slot.Count - 1, ReservedKeys.Flush);
+            if (SweepFirstDatabase(slot, tombstone, ref work, ref steps) is { } last) PutTombstone(slot, tombstone with { After = last });
             else if (tombstone.Flushed.Length > 1) PutTombstone(slot, tombstone with { After = [], Flushed = tombstone.Flushed[1..] });
             else RemoveTombstone(slot);
             if (table.Dues.Version != scheduledVersion) ScheduleChanged(slot);
@@ -114,7 +124,7 @@ public sealed partial class KeyValueStore
 
     /// <summary>Goes on with the sweep of a slot. Returns the next <see cref="FlushTombstone.After"/>, or null if no key is left.</summary>
     [SkipLocalsInit]
-    private byte[]? SweepFirstDatabase(int slot, FlushTombstone tombstone, ref int work)
+    private byte[]? SweepFirstDatabase(int slot, FlushTombstone tombstone, ref int work, ref int steps)
     {
         Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
         ReadOnlySpan<byte> prefix = Databases.PrefixOf(tombstone.Flushed[0].Database);
@@ -122,6 +132,7 @@ public sealed partial class KeyValueStore
         var cursor = default(BlockCursor);
         while (tombstone.Flushed[0].Keys > 0)
         {
+            ReadAhead(ref steps, slot, after, Slot.Count - 1, prefix);
             SeekNext(ref cursor, slot, prefix, after);
             if (!FindMatch(ref cursor, slot, prefix)) return []; // a torn import has brought the tombstone without the removals before it
             BlockRecord record = cursor.Record;

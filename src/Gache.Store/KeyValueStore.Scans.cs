@@ -3,6 +3,7 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Items;
+using Gache.Store.Paging;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -24,6 +25,7 @@ public sealed partial class KeyValueStore
     /// </summary>
     /// <param name="query">The keys to read.</param>
     /// <param name="now">The present, for <see cref="ScanQuery.WithExpiry"/>.</param>
+    /// <exception cref="ColdDataException">Searches must refuse, and the page meets cold data early. Later it ends there.</exception>
     public ScanPage Scan(ScanQuery query, Moment now = default)
     {
         ArgumentNullException.ThrowIfNull(query);
@@ -32,58 +34,75 @@ public sealed partial class KeyValueStore
         KeyPart part = query.Part;
         bool listsAll = query.Prefix.IsEmpty && part.Bytes.IsEmpty;
         var keys = new List<ScannedKey>(listsAll ? (int)Math.Min(KeyCount, Math.Clamp(query.MaxKeys, 0, ScanQuery.MaxKeysOfPage)) : 0);
-        int count = 0, bytes = 0;
+        int count = 0, bytes = 0, searchedSlots = 0;
         int slotsLeft = ScanQuery.MaxSlotsOfPage;
         int passedLeft = ScanQuery.MaxPassedKeys;
-        long lastWork = PackingWork + MaxPackingWork;
+        (long lastWork, long lastLoaded) = (PackingWork + MaxPackingWork, Pager.LoadedBytes + WalkAhead.SliceBytes);
         int slot = query.From.Slot;
         ReadOnlySpan<byte> after = query.From.After.Span;
         SlotSet? passed = query.PassesForeign ? new SlotSet() : null;
         int servedEnd = 0; // the slots from the present one up to this are known to be served
-        for (; slot <= query.LastSlot; slot++, after = default)
+        if (Pager is { IsInUse: true, Refuses: false }) LoadScan(query, isGuess: true);
+        try
         {
-            if (slot >= servedEnd && !MayScan(slot, query.Without))
+            for (; slot <= query.LastSlot; slot++, after = default)
             {
-                if (passed is null) return Page(ScanEnd.NotServed, after);
-                passed.Add(slot);
-                continue;
-            }
-
-            if (firsts.SearchedBlocks >= ScanQuery.MaxBlocksOfPage) return Page(ScanEnd.Bound, after);
-            if (slot >= servedEnd && query.Without is null) servedEnd = Math.Min(ownership.EndOfOwned(slot), query.LastSlot + 1);
-            if (table.Blocks.NextFilled(slot, servedEnd) is var filled && filled > slot)
-            {
-                slot = filled - 1;
-                continue;
-            }
-
-            if (!firsts.TryFind(slot, out BlockRecord first) || !first.Key.StartsWith(query.Prefix.Span)) continue;
-            if (HasOnlyFlushedKeys(slot, query.Prefix.Span)) continue;
-            if (slotsLeft-- == 0) return Page(ScanEnd.Bound, after);
-
-            var cursor = default(BlockCursor);
-            ReadOnlySpan<byte> last = after;
-            ReadOnlySpan<byte> prefix = query.Prefix.Span;
-            for (SeekNext(ref cursor, slot, prefix, after); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
-            {
-                BlockRecord record = cursor.Record;
-                if (IsHidden(slot, record))
+                if (slot >= servedEnd && !MayScan(slot, query.Without))
                 {
-                    if (passedLeft-- == 0) return Page(ScanEnd.Bound, last);
-                    last = record.Key;
+                    if (passed is null) return Page(ScanEnd.NotServed, after);
+                    passed.Add(slot);
                     continue;
                 }
 
-                bool isFull = (bytes >= query.MaxBytes && count > 0) || PackingWork >= lastWork;
-                if (count++ == query.MaxKeys || isFull) return Page(ScanEnd.Bound, last);
-                bool isListed = part.IsIn(record.Key);
-                if (isListed && !TryAdd(keys, Describe(slot, record, details))) return Page(ScanEnd.Bound, last);
-                last = record.Key;
-                bytes += isListed ? keys[^1].Bytes : last.Length;
+                if (firsts.SearchedBlocks >= ScanQuery.MaxBlocksOfPage || HasReadEnough()) return Page(ScanEnd.Bound, after);
+                if (slot >= servedEnd && query.Without is null) servedEnd = Math.Min(ownership.EndOfOwned(slot), query.LastSlot + 1);
+                if (table.Blocks.NextFilled(slot, servedEnd) is var filled && filled > slot)
+                {
+                    slot = filled - 1;
+                    continue;
+                }
+
+                if (SparesRead(slot, query.Prefix.Span)) continue;
+                searchedSlots++;
+                if (after.IsEmpty && !(firsts.TryFind(slot, out BlockRecord first) && first.Key.StartsWith(query.Prefix.Span))) continue;
+                if (HasOnlyFlushedKeys(slot, query.Prefix.Span)) continue;
+                if (slotsLeft-- == 0) return Page(ScanEnd.Bound, after);
+
+                var cursor = default(BlockCursor);
+                ReadOnlySpan<byte> prefix = query.Prefix.Span;
+                for (SeekNext(ref cursor, slot, prefix, after); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
+                {
+                    BlockRecord record = cursor.Record;
+                    if (IsHidden(slot, record))
+                    {
+                        if (passedLeft-- == 0) return Page(ScanEnd.Bound, after);
+                        after = record.Key;
+                        continue;
+                    }
+
+                    bool isFull = count > 0 && (bytes >= query.MaxBytes || HasReadEnough());
+                    if (count++ == query.MaxKeys || isFull) return Page(ScanEnd.Bound, after);
+                    bool isListed = part.IsIn(record.Key);
+                    if (isListed && !TryAdd(keys, Describe(slot, record, details))) return Page(ScanEnd.Bound, after);
+                    after = record.Key;
+                    bytes += isListed ? keys[^1].Bytes : after.Length;
+                }
             }
+        }
+        catch (ColdDataException cold)
+        {
+            // A page that has hardly begun waits for all its data. Otherwise many tiny pages would follow the disk.
+            int passedSlots = searchedSlots - 1, passedKeys = count + ScanQuery.MaxPassedKeys - passedLeft;
+            bool isEnough = passedSlots + passedKeys > Math.Min(query.MaxKeys, WalkAhead.SliceTrees) / 2 || bytes >= query.MaxBytes / 8;
+            isEnough &= passedSlots > 0 || !after.SequenceEqual(query.From.After.Span);
+            PageJob? last = LoadScan(query with { From = new ScanPosition(slot, after.ToArray()) }, isGuess: isEnough);
+            if (!isEnough) throw new ColdDataException(last ?? cold.Read, cold.IsOfValue);
+            return Page(ScanEnd.Bound, after);
         }
 
         return Page(ScanEnd.Complete, default);
+
+        bool HasReadEnough() => PackingWork >= lastWork || Pager.LoadedBytes >= lastLoaded;
 
         ScanPage Page(ScanEnd end, ReadOnlySpan<byte> behind)
         {
@@ -95,17 +114,35 @@ public sealed partial class KeyValueStore
     /// <summary>Fills a slice with the next keys of all databases. It has expired keys until their deletion, but no flushed ones.</summary>
     /// <param name="slice">The last slice of the walk, or a new one.</param>
     /// <param name="without">See <see cref="ScanQuery.Without"/>.</param>
-    /// <returns>True if the walk is complete.</returns>
+    /// <returns>True if the walk is complete. A slice ends at data on disk, which is read during the caller's pause.</returns>
     public bool ReadSizes(SizeSlice slice, SlotSet? without = null)
     {
         ArgumentNullException.ThrowIfNull(slice);
         slice.Clear();
-        long packedItems = 0;
-        for ((int slot, ReadOnlyMemory<byte> after) = slice.Next; slot < Slot.Count; slot++, after = default)
+        int slot = slice.Next.Slot;
+        ReadOnlySpan<byte> after = slice.Next.After.Span;
+        try
+        {
+            using PagerMode refusing = Pager.Refuse();
+            AddSizes(slice, without, ref slot, ref after);
+        }
+        catch (ColdDataException)
+        {
+            LoadAllKeys(slot, after);
+        }
+
+        slice.Next = slot == Slot.Count ? ScanPosition.End : new ScanPosition(slot, after.ToArray());
+        return slot == Slot.Count;
+    }
+
+    private void AddSizes(SizeSlice slice, SlotSet? without, ref int slot, ref ReadOnlySpan<byte> after)
+    {
+        (long packedItems, long lastLoaded) = (0, Pager.LoadedBytes + WalkAhead.SliceBytes);
+        for (; slot < Slot.Count; slot++, after = default)
         {
             if (!MayScan(slot, without)) continue;
             var cursor = default(BlockCursor);
-            for (SeekNext(ref cursor, slot, [], after.Span); !cursor.IsAtEnd; cursor.MoveNext())
+            for (SeekNext(ref cursor, slot, [], after); !cursor.IsAtEnd; cursor.MoveNext())
             {
                 BlockRecord record = cursor.Record;
                 CollectionHead? head = record.IsHead ? record.Head : null;
@@ -113,16 +150,12 @@ public sealed partial class KeyValueStore
                 if (table.Flushed.Contains(slot, record)) checkedItems = CountedItemsOfWork; // passing it takes time, too
                 else slice.Add(record.Key, KeyMemory.Of(table, slot, record), head?.Size ?? new StoredBytes(record).Size(out checkedItems));
                 packedItems += checkedItems;
-                if (!slice.IsFull && packedItems < SizeSlice.MaxKeys * CountedItemsOfWork) continue;
-                slice.Next = new ScanPosition(slot, record.Key.ToArray());
-                return false;
+                after = record.Key;
+                if (slice.IsFull || packedItems >= SizeSlice.MaxKeys * CountedItemsOfWork || Pager.LoadedBytes >= lastLoaded) return;
             }
 
             slice.FinishedSlots++;
         }
-
-        slice.Next = ScanPosition.End;
-        return true;
     }
 
     /// <summary>Counts the keys of a database in the wanted slots that this shard serves.</summary>
@@ -247,7 +280,7 @@ public sealed partial class KeyValueStore
         Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
         int slotsLeft = command.MaxSlots;
         int left = command.MaxKeys; // expired keys count too, because deleting them is work as well
-        int deleted = 0;
+        int deleted = 0, steps = 0;
         bool isFlush = Databases.IsPrefix(command.Prefix.Span); // Redis has no notification for that
         int slot = command.From.Slot;
         scoped ReadOnlySpan<byte> after = command.From.After.Span; // the last visited key of the slot
@@ -258,8 +291,9 @@ public sealed partial class KeyValueStore
             if (slotsLeft-- == 0) return (ScanEnd.Bound, new ScanPosition(slot, default), deleted);
 
             var cursor = default(BlockCursor);
-            while (true)
+            while (!SparesRead(slot, command.Prefix.Span))
             {
+                ReadAhead(ref steps, slot, after, command.LastSlot, command.Prefix.Span);
                 SeekNext(ref cursor, slot, command.Prefix.Span, after);
                 if (!FindMatch(ref cursor, slot, command.Prefix.Span)) break;
                 if (left-- == 0)

@@ -150,7 +150,8 @@ public sealed partial class KeyValueStore
     }
 
     /// <summary>Starts to copy slots for a backup, as they are now.</summary>
-    internal SlotsCapture BeginCapture(IEnumerable<CopiedSlots> slots, long maxKeptBytes) => new(slots, table, ledger, maxKeptBytes);
+    internal SlotsCapture BeginCapture(IEnumerable<CopiedSlots> slots, long maxKeptBytes) =>
+        new(slots, table, ledger, maxKeptBytes, Pager.IsInUse ? ColdBytes : 0);
 
     internal void End(SlotExport export)
     {

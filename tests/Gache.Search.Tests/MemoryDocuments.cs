@@ -23,6 +23,16 @@ internal sealed class MemoryDocuments : IDocuments
 
     public bool IsHidden(ReadOnlySpan<byte> key) => Hidden.Contains(Encoding.UTF8.GetString(key));
 
+    public bool MayBeOnDisk => false;
+
+    public bool AreLoaded => true;
+
+    public void BeginLoads()
+    {
+    }
+
+    public bool Load(ReadOnlySpan<byte> key) => true;
+
     public bool TryOpen(ReadOnlySpan<byte> key, bool asJson)
     {
         string name = Encoding.UTF8.GetString(key);

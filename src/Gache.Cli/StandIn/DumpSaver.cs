@@ -7,6 +7,7 @@ using Gache.Replication.Reads;
 using Gache.Server.Hosting;
 using Gache.Store;
 using Gache.Store.Backups;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 using Gache.Store.Time;
@@ -89,7 +90,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderHandover? handover, Ti
         }
     }
 
-    /// <summary>Returns the memory that a save may take for old records, and later for large values.</summary>
+    /// <summary>Returns the memory that a save may take for old records, and later for the slot that it converts.</summary>
     private static long SpareBytesOf(IShard shard) => Math.Min(shard.Status.MaxMemoryBytes / 16, SnapshotCapture.DefaultPreimageBytesMax);
 
     private static T Seen<T>(Inspected<T> result) => result.Refusal is { } refusal ? throw new IOException(refusal.Detail) : result.Seen!;
@@ -115,13 +116,15 @@ internal sealed class DumpSaver(RedisFolder folder, FolderHandover? handover, Ti
             {
                 state = await InspectAsync(shard, (store, now) =>
                 {
+                    ColdDataException.ThrowIfAwaited(copier.Load(store));
                     revision ??= store.Revision;
                     return copier.CopyNext(store, now, backup);
                 }).ConfigureAwait(false);
                 request.OnBegun?.Invoke();
 
-                // Each slot will be loaded once more, and a single key may be most of the store. Its cold values need no memory.
-                long slotBytes = Math.Min(backup.Length - present.Start, shard.Status.StoreBytes + SpareBytesOf(shard));
+                // Each slot will be loaded once more, and a single key may be most of the store. Only a part of it stays in memory.
+                long slotBytes = backup.Length - present.Start;
+                slotBytes = Math.Min(slotBytes, SpareBytesOf(shard)) + (slotBytes / 16);
                 if (copier.NextSlot != present.Slot) present = (copier.NextSlot, backup.Length);
                 else if (2 * slotBytes > memoryBytes - Environment.WorkingSet) return null;
                 if (state == CopyState.Failed) return null;

@@ -4,6 +4,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
 
@@ -143,7 +144,11 @@ internal sealed class SlotSender(
     }
 
     private Task<(byte[] Records, bool IsDone, bool HasFailed)> ReadAsync(Replica own, SlotExport export, bool isLast) =>
-        own.InspectAsync(_ => (export.Next(options.ChunkBytes), isLast ? export.IsCaughtUp : export.IsNearlyCaughtUp, export.HasFailed));
+        own.InspectAsync(_ =>
+        {
+            ColdDataException.ThrowIfAwaited(export.Load(options.ChunkBytes));
+            return (export.Next(options.ChunkBytes), isLast ? export.IsCaughtUp : export.IsNearlyCaughtUp, export.HasFailed);
+        });
 
     private string? WhyHeld() => IsHeld ? "a backup is being taken; the move continues after it" : null;
 

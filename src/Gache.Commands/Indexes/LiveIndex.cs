@@ -3,6 +3,7 @@ using Gache.Primitives;
 using Gache.Search;
 using Gache.Store;
 using Gache.Store.Changes;
+using Gache.Store.Paging;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -19,10 +20,14 @@ internal sealed class LiveIndex
     private const int BytesOfDirtyKey = 96;
     private const int KeptDirtyKeys = 1_024;
     private const int KeysOfPage = 64;
+    private const int KeysAhead = 2_048;
     private const int WorkOfDocument = 4_000;
     private const int WorkOfPage = 4_000;
     private const int WorkOfId = 128;
     private const int WorkOfListedKey = 768;
+
+    /// <summary>The work of a unit of <see cref="KeyValueStore.PackingWork"/>, which has the reads from disk.</summary>
+    private const int WorkOfPacking = 256;
 
     private readonly KeyValueStore store;
     private readonly StoredDocuments documents;
@@ -36,6 +41,8 @@ internal sealed class LiveIndex
     private SlotSet unswept = new(); // it may have keys of these slots that the store lacks
     private (ScanPosition Position, int Prefix)? scan;
     private (SlotSet Slots, int NextId)? sweep;
+    private LoadRounds roundsOfKeys, roundsOfSlots;
+    private long packingWork; // of the store
     private int lastScanned;
     private bool mayExpire; // true once the index has met a document that expires, or that has such a field
     private (int Documents, long Bytes) earlierSize, laterSize; // noted whenever the documents have doubled
@@ -93,6 +100,9 @@ internal sealed class LiveIndex
     /// <summary>True while <see cref="ListSlots"/> has work.</summary>
     public bool IsListing => scan is not null || unscanned.Count > 0;
 
+    /// <summary>A read from disk that some of the work waits for; null if there is none.</summary>
+    public PageJob? Awaited => roundsOfKeys.Awaited ?? roundsOfSlots.Awaited;
+
     /// <summary>The work that is left.</summary>
     public IndexWork Left => (dirtyKeys.Count > 0 ? IndexWork.Keys : IndexWork.None)
         | (IsListing || waiting.Count > 0 || IsSweeping ? IndexWork.Slots : IndexWork.None)
@@ -132,12 +142,16 @@ internal sealed class LiveIndex
         waiting.Forget(slot);
     }
 
+    /// <summary>Begins a slice of the methods that index.</summary>
+    public void BeginSlice() => packingWork = store.PackingWork;
+
     /// <summary>Indexes dirty keys.</summary>
     public void UpdateKeys(ref long left)
     {
         for (int done = 0; left > 0 && dirtyKeys.Count > 0; done++)
         {
             if (done % expected.Length == 0 && dirtyKeys.Count > 1) ExpectDirtyKeys();
+            if (IsCold(dirtyKeys.Peek().Name, ref roundsOfKeys) && Awaits(DirtyNames(), ref roundsOfKeys)) return;
             DirtyKey key = dirtyKeys.Dequeue();
             dirtySet.Remove(key);
             DirtyBytes -= BytesOfDirtyKey + key.Name.Length;
@@ -152,14 +166,20 @@ internal sealed class LiveIndex
     /// <summary>Lists the keys of added slots. That is quick, and <c>FT.INFO</c> then knows their number.</summary>
     public void ListSlots(ref long left)
     {
-        while (left > 0 && IsListing) ScanPage(ref left);
+        while (left > 0 && IsListing && roundsOfSlots.Awaited is null) ScanPage(ref left);
     }
 
     /// <summary>Indexes listed keys, and then removes those of lost slots. Searches wait for new slots, but not for lost ones.</summary>
     public void UpdateSlots(ref long left)
     {
-        while (left > 0 && waiting.Count > 0) Update(waiting.First(), MaxWorkInStep, ref left);
-        while (left > 0 && IsSweeping) Sweep(ref left);
+        while (left > 0 && waiting.Count > 0)
+        {
+            if (IsCold(waiting.First(), ref roundsOfSlots) && Awaits(waiting.Next(), ref roundsOfSlots)) return;
+            Update(waiting.First(), MaxWorkInStep, ref left);
+        }
+
+        while (left > 0 && IsSweeping)
+            if (!TrySweep(ref left)) return;
     }
 
     /// <summary>Ends a slice of the methods that index. Only then is <see cref="Bytes"/> right.</summary>
@@ -191,6 +211,31 @@ internal sealed class LiveIndex
         Index.Expect(expected.AsSpan(0, count));
     }
 
+    private IEnumerable<ReadOnlyMemory<byte>> DirtyNames() => dirtyKeys.Select(static key => (ReadOnlyMemory<byte>)key.Name);
+
+    /// <summary>Returns true if the next document is not in memory yet. Its read is under way then.</summary>
+    private bool IsCold(ReadOnlySpan<byte> name, ref LoadRounds rounds)
+    {
+        if (rounds.Awaited is not null) return true;
+        if (!documents.MayBeOnDisk) return false;
+        documents.BeginLoads();
+        documents.Load(name);
+        bool isCold = !documents.AreLoaded && !rounds.AreOver;
+        if (!isCold) rounds = default;
+        return isCold;
+    }
+
+    /// <summary>Reads the next documents together with a cold one. Returns true if the work must wait for them.</summary>
+    private bool Awaits(IEnumerable<ReadOnlyMemory<byte>> names, ref LoadRounds rounds)
+    {
+        if (rounds.Awaited is not null) return true;
+        documents.BeginLoads();
+        foreach (ReadOnlyMemory<byte> name in names)
+            if (!documents.Load(name.Span)) break;
+
+        return rounds.Await(documents.Loads) is not null;
+    }
+
     private void Update(ReadOnlySpan<byte> name, long maxWork, ref long left)
     {
         if (large.Count > 0) large.Remove(name.ToArray());
@@ -198,7 +243,31 @@ internal sealed class LiveIndex
         waiting.Remove(name);
         mayExpire |= documents.Expires;
         if (work > maxWork) large.Add(name.ToArray());
-        left -= WorkOfDocument + work;
+        left -= WorkOfDocument + work + TakeColdWork();
+    }
+
+    /// <summary>Returns the work of the reads from disk since the last call, or since the slice began.</summary>
+    private long TakeColdWork()
+    {
+        (long before, packingWork) = (packingWork, store.PackingWork);
+        return documents.MayBeOnDisk ? (packingWork - before) * WorkOfPacking : 0;
+    }
+
+    /// <summary>Reads a page of a slot. Returns null if it must wait for the disk. The next slots are read at the same time.</summary>
+    private ScanPage? TryScan(ScanQuery query)
+    {
+        try
+        {
+            using PagerMode refusing = documents.MayBeOnDisk && !roundsOfSlots.AreOver ? store.Pager.Refuse() : default;
+            ScanPage page = store.Scan(query);
+            roundsOfSlots = default;
+            return page;
+        }
+        catch (ColdDataException cold)
+        {
+            roundsOfSlots.Await(store.LoadScan(query with { LastSlot = Slot.Count - 1, MaxKeys = KeysAhead }) ?? cold.Read);
+            return null;
+        }
     }
 
     /// <summary>A slot leaves <see cref="unscanned"/> when its scan begins. So a change during the scan leads to another one.</summary>
@@ -213,8 +282,10 @@ internal sealed class LiveIndex
 
         (ScanPosition from, int prefix) = scan ?? (new ScanPosition(lastScanned, default), 0);
         var query = new ScanQuery(prefixes[prefix], from, from.Slot, KeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
-        ScanPage page = store.Scan(query with { WithExpiry = true });
+        scan = (from, prefix);
         left -= WorkOfPage;
+        if (TryScan(query with { WithExpiry = true }) is not { } page) return;
+        left -= TakeColdWork();
         List<ReadOnlyMemory<byte>> names = [];
         ScanPosition? stop = null;
         foreach (ScannedKey found in page.Keys)
@@ -241,17 +312,28 @@ internal sealed class LiveIndex
     }
 
     /// <summary>The index has no order by slot. So one pass over its documents serves all slots that were dirty before it.</summary>
-    private void Sweep(ref long left)
+    /// <returns>False if it waits for the disk.</returns>
+    private bool TrySweep(ref long left)
     {
         (SlotSet slots, int id) = sweep ?? (unswept, 0);
         if (sweep is null) unswept = new SlotSet();
         for (; left > 0 && id < Index.IdLimit; id++, left -= WorkOfId)
         {
-            if (Index.Has(id) && slots.Contains(StoredDocuments.SlotOf(Index.KeyOf(id))))
-                Update(Index.KeyOf(id).ToArray(), MaxWorkInStep, ref left);
+            if (!IsIn(slots, id)) continue;
+            if (IsCold(Index.KeyOf(id), ref roundsOfSlots) && Awaits(NamesIn(slots, id), ref roundsOfSlots)) break;
+            Update(Index.KeyOf(id).ToArray(), MaxWorkInStep, ref left);
         }
 
         sweep = id < Index.IdLimit ? (slots, id) : null;
+        return sweep is null || left <= 0;
+    }
+
+    private bool IsIn(SlotSet slots, int id) => Index.Has(id) && slots.Contains(StoredDocuments.SlotOf(Index.KeyOf(id)));
+
+    private IEnumerable<ReadOnlyMemory<byte>> NamesIn(SlotSet slots, int firstId)
+    {
+        for (int id = firstId; id < Math.Min(Index.IdLimit, firstId + KeysAhead); id++)
+            if (IsIn(slots, id)) yield return Index.KeyOf(id).ToArray();
     }
 
     /// <summary>A changed key. It keeps its hash code, because it enters and leaves a set for each write.</summary>

@@ -3,6 +3,7 @@ using System.Text;
 using Gache.Primitives;
 using Gache.Search;
 using Gache.Store;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Commands.Indexes;
@@ -22,7 +23,12 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
 
     private const int WorkOfUnit = 256;
 
+    /// <summary>A search with more work reads its documents as a scan does, so that they displace no others.</summary>
+    private const int MaxUnitsOfUse = 16 * DefaultFirstUnits;
+
     private PartSearch? search;
+    private StoredDocuments? documents;
+    private Pager? pager;
     private KeyValueStore? followed;
     private long untoldChanges;
     private long waitingKeys; // for a build, at the start
@@ -43,14 +49,18 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
     /// <summary>The time of the slices after the first one.</summary>
     public TimeSpan Time { get; set; }
 
+    /// <summary>The read from disk that the next slice should wait for; null if there is none.</summary>
+    public PageJob? Awaited => documents?.Loads.Awaited is { IsDone: false } read ? read : null;
+
     /// <summary>The work of the first slice, as <see cref="Store.Effects.Keyspace.Spend"/> counts it.</summary>
     internal long FirstWork => Math.Min(search!.Work, firstUnits) * WorkOfUnit;
 
     /// <summary>Does about so many units of work. Returns true if a further slice is needed.</summary>
     public bool RunSlice(int units)
     {
-        if (IsReadable()) search!.RunSlice(units);
-        bool needsMore = search!.Next == SearchStep.Slice && !IsOutdated;
+        using PagerMode waiting = pager!.Wait(passes: search!.Work > MaxUnitsOfUse);
+        if (IsReadable()) search.RunSlice(units);
+        bool needsMore = search.Next == SearchStep.Slice && !IsOutdated;
         if (!needsMore) StopFollowing();
         return needsMore;
     }
@@ -85,7 +95,7 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
         }
 
         (slots, untoldChanges, waitingKeys) = (wanted, store.UntoldChanges, index.WaitingIn(wanted));
-        var documents = new StoredDocuments(store, isOfSearch: true) { Visible = hidesOthers ? wanted : null };
+        (documents, pager) = (new StoredDocuments(store, isOfSearch: true) { Visible = hidesOthers ? wanted : null }, store.Pager);
         search.Begin(documents, isOnlyPart: wanted.Count == Slot.Count, firstUnits);
         if (search is { Next: SearchStep.Finish, HeldBytes: <= MaxBytesInStep, Fault: null }) return Finish();
         if (search.IsReading) Follow(store);
@@ -106,6 +116,7 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
 
     private void BeforeChange(ReadOnlySpan<byte> key)
     {
+        using PagerMode waiting = pager!.Wait();
         if (!search!.IsReading || !IsReadable()) StopFollowing();
         else if (!ReservedKeys.IsReserved(key) && !Planted.Is(PlantedFault.SearchSeesLaterWrite))
             search.BeforeChange(Databases.NameOf(key));

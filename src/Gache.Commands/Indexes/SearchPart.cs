@@ -61,7 +61,7 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
         KeyValueStore store = keys.ReachAllSlots(out SlotSet? outdated);
         var indexes = (ShardIndexes)store.Indexes!;
         if (keys.IsRefused) return;
-        using (store.Pager.Wait()) indexes.Work(IndexWork.Keys); // an index cannot undo half of a document
+        indexes.Work(IndexWork.Keys);
         if (indexes.Version != StoredCatalog.NumberOf(args.Span(2)))
         {
             context.Reply.Number((int)PartOutcome.OtherCatalog);

@@ -85,6 +85,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         hasChanges |= !ReferenceEquals(allowedHashes, store.Settings.AllowedIndexes);
         if (!hasChanges && (Left & allowed) == IndexWork.None && failed.Count == 0 && TrialBytes == 0) return;
         (RecentReads? reads, store.Reads) = (store.Reads, null); // indexing is no use that should save a key from eviction
+        using PagerMode waiting = store.Pager.Wait(passes: true); // an update cannot be broken off, so it loads its document first
         if (mayCatalogDiffer) FollowCatalog();
         if (!ReferenceEquals(allowedHashes, store.Settings.AllowedIndexes)) FollowList();
         if (failed.Count > 0) RetryFailed();
@@ -99,6 +100,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
             if (index.Left == IndexWork.None) continue;
             try
             {
+                index.BeginSlice();
                 index.UpdateKeys(ref ofKeys);
                 if (isListing) index.ListSlots(ref ofSlots);
                 else index.UpdateSlots(ref ofSlots);
@@ -123,6 +125,8 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         }
 
         if (mayListDiffer) CompareWithList();
+        Awaited = census?.Awaited;
+        foreach (LiveIndex index in indexes) Awaited = index.Awaited ?? Awaited;
         if (dirtyBytes == 0) slicesBehind = 0;
         else if (allowed.HasFlag(IndexWork.Keys)) slicesBehind++;
         bool isEndNear = dirtyBytes <= SlicesDuringSync * dirtyBytesOfSlice && !Left.HasFlag(IndexWork.LargeDocument);

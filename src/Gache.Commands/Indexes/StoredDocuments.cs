@@ -19,10 +19,15 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
 
     private const int BytesOfField = 64;
 
+    /// <summary>The documents that are loaded together have about so many bytes, with their leaves.</summary>
+    private const int LoadedBytes = 1 << 20;
+
     private readonly AppliedKeys keys = isOfSearch ? new UnexpiringKeys(store) : new AppliedKeys(store);
     private readonly ByteWriter name = new();
     private ReadOnlyMemory<byte> key;
     private int slot;
+    private Loads loads;
+    private long loadedBytes;
     private Collection? items; // of the present hash, unless it is packed
 
     /// <summary>The slots whose documents a search may find; null for all.</summary>
@@ -38,6 +43,16 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
     public bool HidesKeys => Visible is not null;
 
     /// <inheritdoc/>
+    /// <remarks>The owner of a store that waits in apply has nothing else to do. Its documents are read when they are opened.</remarks>
+    public bool MayBeOnDisk => store.Pager.IsInUse && !store.WaitsInApply;
+
+    /// <inheritdoc/>
+    public bool AreLoaded => loads.Awaited is null;
+
+    /// <summary>The reads since <see cref="BeginLoads"/>.</summary>
+    public Loads Loads => loads;
+
+    /// <inheritdoc/>
     public ReadOnlySpan<byte> Json => Find().Document;
 
     /// <summary>Returns the slot of a name in database 0.</summary>
@@ -48,6 +63,17 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
 
     /// <inheritdoc/>
     public bool IsForCaller(Exception failure) => failure is ColdDataException or ScratchFailedException;
+
+    /// <inheritdoc/>
+    public void BeginLoads() => (loads, loadedBytes) = (new Loads(isGuess: false), 0);
+
+    /// <inheritdoc/>
+    public bool Load(ReadOnlySpan<byte> key)
+    {
+        bool isServed = isOfSearch || store.IsServed(SlotOf(key));
+        if (isServed) loadedBytes += store.LoadDocument(key.IsEmpty ? Databases.KeyOf(0, default).Span : key, ref loads);
+        return loadedBytes < LoadedBytes && !loads.IsCut;
+    }
 
     /// <inheritdoc/>
     public bool TryOpen(ReadOnlySpan<byte> key, bool asJson)
@@ -109,6 +135,7 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
     private bool TryFind(out ValueRef value)
     {
         if (keys is UnexpiringKeys unexpiring) return unexpiring.TryGet(slot, key, out value);
-        return store.TryGet(slot, key.Span, out value) && store.IsServed(slot);
+        value = default;
+        return store.IsServed(slot) && store.TryGet(slot, key.Span, out value);
     }
 }

@@ -50,6 +50,20 @@ internal sealed class WaitingKeys
         }
     }
 
+    /// <summary>Lists the keys in the order of <see cref="First"/>.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Next()
+    {
+        for (int slot = firstSlot; slot < Slot.Count; slot++)
+        {
+            if (!bySlot.TryGetValue(slot, out SlotKeys? keys)) continue;
+            for (int i = keys.Pages.Count - 1; i >= 0; i--)
+            {
+                for (int at = 0; at < keys.Pages[i].IsGone.Length; at++)
+                    if (!keys.Pages[i].IsGone[at]) yield return keys.Pages[i][at].ToArray();
+            }
+        }
+    }
+
     /// <summary>Removes a key, if it is here.</summary>
     public void Remove(ReadOnlySpan<byte> name)
     {

@@ -105,6 +105,7 @@ internal static class ListedKeys
         {
             int wanted = count > 0 ? (int)Math.Min(count, ScanQuery.MaxKeysOfPage) : ScanQuery.MaxKeysOfPage;
             var query = new ScanQuery(prefix, from, end, wanted, ScanQuery.MaxBytesOfPage, WithValues: false);
+            context.Stored.FreeReadData();
             if (context.Stored.Scan(query) is not { } page) return 0;
             foreach (ScannedKey key in page.Keys)
             {

@@ -115,6 +115,7 @@ internal sealed class ScriptRun
         ReportWork();
         long workBefore = context.Stored.WorkLeft;
         context.Reply.IsVersion3 = IsVersion3;
+        context.Stored.FreeReadData();
         if (FindForbidden(row!, args) is not { } forbidden) row!.Run!(context, args);
         else context.Refuse($"{forbidden}. Nothing was done.");
 

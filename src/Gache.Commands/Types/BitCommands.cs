@@ -60,7 +60,7 @@ internal static class BitCommands
     private static long CountIn(StoredString text, BitRange range)
     {
         long count = 0;
-        foreach (StringPiece piece in text.Pieces(range.StartByte, range.EndByte))
+        foreach (StringPiece piece in text.Pieces(range.StartByte, range.EndByte, passes: true))
         {
             (int start, int end) = range.Within(piece);
             count += Bits.Count(piece.Bytes, start, end);
@@ -73,7 +73,7 @@ internal static class BitCommands
     private static long FindIn(StoredString text, BitRange range, ulong bit)
     {
         long next = range.Start;
-        foreach (StringPiece piece in text.Pieces(range.StartByte, range.EndByte))
+        foreach (StringPiece piece in text.Pieces(range.StartByte, range.EndByte, passes: true))
         {
             if (bit == 0 && next < 8L * piece.Start) break;
             (int start, int end) = range.Within(piece);

@@ -82,7 +82,13 @@ internal static class KeyCommands
     private static void Count(CommandContext context, in RespArgs args)
     {
         int count = 0;
-        for (int i = 1; i < args.Count; i++) count += context.Keys.Find(args[i]).Exists ? 1 : 0;
+        for (int i = 1; i < args.Count; i++)
+        {
+            context.Stored.FreeReadData();
+            context.Keys.ReadAhead(args, i);
+            count += context.Keys.Find(args[i]).Exists ? 1 : 0;
+        }
+
         context.Reply.Number(count);
     }
 

@@ -50,9 +50,9 @@ internal ref struct StoredString
     }
 
     /// <summary>Lists the bytes from a start up to, but without, an end, and counts the work.</summary>
-    public readonly StringPieces Pieces(int start, int end)
+    public readonly StringPieces Pieces(int start, int end, bool passes = false)
     {
-        if (items is not null) return new StringPieces(items, start, end);
+        if (items is not null) return new StringPieces(items, start, end, passes);
         context.Keys.Spend(end - start);
         return new StringPieces(value.Span, start, end);
     }

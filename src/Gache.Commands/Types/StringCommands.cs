@@ -110,6 +110,7 @@ public static class StringCommands
         context.Reply.Array(args.Count - 1);
         for (int i = 1; i < args.Count; i++)
         {
+            context.Stored.FreeReadData();
             context.Keys.ReadAhead(args, i);
             if (!context.Keys.TryFindValue(args[i], out ReadOnlySpan<byte> value, out bool hasHead)) context.Reply.Null();
             else if (!hasHead && context.Unpack(value).Kind == ValueKind.String) context.Reply.Bulk(value);

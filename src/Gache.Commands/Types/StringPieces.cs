@@ -19,11 +19,15 @@ internal ref struct StringPieces
     }
 
     /// <summary>Lists a range of a string that has items.</summary>
-    public StringPieces(Collection items, int start, int end)
+    /// <param name="items">The items.</param>
+    /// <param name="start">The first byte.</param>
+    /// <param name="end">The offset behind the last byte.</param>
+    /// <param name="passes">True if the caller holds no bytes of the store (<see cref="Collection.Pass"/>).</param>
+    public StringPieces(Collection items, int start, int end, bool passes = false)
     {
         (this.start, this.end, hasItems) = (start, end, start < end);
         long first = items.RankOf(StringItem.KeyOf(start, stackalloc byte[StringItem.KeyBytes]));
-        reader = items.Read(first);
+        reader = passes ? items.Pass(first) : items.Read(first);
     }
 
     /// <summary>The present piece.</summary>

@@ -60,6 +60,7 @@ internal static class MemberSeed
             {
                 int length = capture.Fill(chunk);
                 if (length > 0) writer.Append(chunk.AsSpan(0, length));
+                store.Trim(waits: true);
             }
 
             end(writer);

@@ -1,5 +1,6 @@
 using Gache.Raft;
 using Gache.Raft.Log;
+using Gache.Replication.Proposals;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Paging;
@@ -7,7 +8,7 @@ using Gache.Store.Paging;
 namespace Gache.Replication.Apply;
 
 /// <summary>Has the data of entries read from disk before they are applied, so that the step does not wait for it. Owned by the step.</summary>
-internal sealed class ApplyLoads(StepState state, Backlog backlog)
+internal sealed class ApplyLoads(StepState state, Backlog backlog, Receipts receipts)
 {
     private const ulong EntriesAhead = 1_024;
 
@@ -36,6 +37,7 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog)
         store.LoadDeletions(entry.Payload.Span, ref loads);
         DoubtOldLooks();
         if (entry.Index > lookedIndex || entry.Index <= coldIndex) store.LoadChanges(entry.Payload.Span, ref loads);
+        receipts.Load(entry.Payload.Span, ref loads);
         if (next.Rounds.Await(loads) is not { } read) return loads.IsIncomplete || next.Rounds.AreOver ? ColdApply.InLoan : ColdApply.InStep;
         if (!read.Await(state.Wake)) state.Wake();
         return Wait();

@@ -63,7 +63,8 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
         if (IsRebuilding && !hasLogged) state.Logger.RebuildsIndexes();
         hasLogged |= IsRebuilding;
         if (hasCaughtUp && !IsRebuilding) isStarting = hasLogged = false;
-        if ((left & (allowed | IndexWork.LargeDocument)) != IndexWork.None && !isResting)
+        bool awaitsDisk = indexes.Awaited?.Await(state.Wake) is true;
+        if ((left & (allowed | IndexWork.LargeDocument)) != IndexWork.None && !isResting && !awaitsDisk)
         {
             // This thread may have clients to answer. So it does not loop, and their steps do no further slice.
             isResting = true;

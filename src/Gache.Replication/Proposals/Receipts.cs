@@ -3,6 +3,7 @@ using Gache.Raft.Log;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using Gache.Store.Paging;
 
 namespace Gache.Replication.Proposals;
 
@@ -115,6 +116,17 @@ internal sealed class Receipts(
     private ReceiptRing RingOf(ReceiptId id) => (id.Number & ForeignRequest.WaitsFlag) == 0 ? kept : keptOfWaits;
 
     /// <summary>Returns true if a receipt is needed. The wait is null if it is kept for a node of another shard.</summary>
+    /// <summary>Loads the values that the wanted receipts of a command name, before it is applied.</summary>
+    public void Load(ReadOnlySpan<byte> command, ref Loads loads)
+    {
+        if (!EffectsEntry.TryOpen(command, out EffectsEntry effects)) return;
+        while (effects.TryReadReceipt(out ReceiptId logged, out ReadOnlySpan<byte> content))
+        {
+            ReceiptId id = NamedValues.PlainIdOf(logged);
+            if (id != logged && IsWanted(id, out _)) NamedValues.Load(store, logged, content, ref loads);
+        }
+    }
+
     private bool IsWanted(ReceiptId id, out ReceiptWait? wait)
     {
         wait = !IsKept(id) && id.Process == process ? WaitFor(id.Number) : null;

@@ -8,9 +8,6 @@ internal abstract class InspectOperation : RoundOperation
 {
     public override int QueuedBytes => 0;
 
-    /// <summary>True if a look may be broken off and repeated. It then does not wait for the disk in the step.</summary>
-    public bool IsRepeatable { get; init; }
-
     /// <summary>Looks at the state. Called by the store's owner.</summary>
     public abstract void Look(KeyValueStore store, Func<Moment> now);
 }

@@ -4,6 +4,7 @@ using Gache.Replication.Transport;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
+using Gache.Store.Paging;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 
@@ -24,6 +25,7 @@ internal sealed class Evictor
     private long followedImports; // their version
     private bool wasForQuota; // the last search
     private (ulong Term, ulong Index) lastEntry;
+    private PageJob? awaited; // by the last search
     private long emptySearchTick = -1;
     private long sweptGoal; // the store's SweptBytes when the items of all evicted collections are deleted
     private long lastBoundBytes; // an excess is tolerated once for each limit, or writes could raise it again and again
@@ -61,7 +63,7 @@ internal sealed class Evictor
 
     private bool HasQuotaWork => store.Applications.HasCaches && CanEvict && !IsPending && cold.IsAnyOverQuota;
 
-    private bool IsPending => lastEntry.Term == state.Core.Term && lastEntry.Index > state.AppliedIndex;
+    private bool IsPending => (lastEntry.Term == state.Core.Term && lastEntry.Index > state.AppliedIndex) || awaited is { IsDone: false };
 
     /// <summary>True if new keys of a cache come faster than old ones go, so that they would fill the disk.</summary>
     private bool IsOutpaced => BytesBeyondMemory(freeBytes: 0, quarters: 3) > 0 && cold.LeftBytes != long.MaxValue;
@@ -138,7 +140,8 @@ internal sealed class Evictor
         if (isUrgent || wasForQuota) cache.Hurry();
         bool hasEntry = rehearser.ProposeOwn(rehearsal => RemoveColdKeys(rehearsal, cache, wantedBytes));
         if (hasEntry) lastEntry = (state.Core.Term, state.Core.LastIndex);
-        else emptySearchTick = state.NowTick;
+        else if (cache.Awaited is null) emptySearchTick = state.NowTick;
+        if ((awaited = cache.Awaited)?.Await(state.Wake) is false) state.Wake();
     }
 
     /// <summary>Sends a follower's reads to the leader. Called ten times a second.</summary>

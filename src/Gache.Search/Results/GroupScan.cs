@@ -31,7 +31,8 @@ internal sealed class GroupScan : ShardScan
 
     public override long DigestedBytes => digested.HeldBytes;
 
-    public override IEnumerable<Pause> Read() => Filter.Collect(Found).Concat(VisitFound());
+    public override IEnumerable<Pause> Read() =>
+        Filter.Collect(Found).Concat(VisitFound(loader.MayWaitFor(Enumerable.Range(0, row.Length)) ? loader : null));
 
     public override void Resume() => loader.Forget();
 

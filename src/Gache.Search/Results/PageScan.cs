@@ -61,6 +61,9 @@ internal sealed class PageScan : ShardScan
 
     private WorkMeter Meter => Context.Meter;
 
+    private RowLoader? LoaderOfVisits =>
+        loader.MayWaitFor(Stage.StepColumns.Concat(Stage.Order.Select(static key => key.Column))) ? loader : null;
+
     public override IEnumerable<Pause> Read() => (Knn is { } knn ? FindNeighbors(knn) : FindMatches()).Concat(Load());
 
     public override void Resume() => loader.Forget();
@@ -127,7 +130,7 @@ internal sealed class PageScan : ShardScan
         VectorMatcher vectors = Context.BindVector(knn);
         return vectors.IsCheaperThan(Filter)
             ? vectors.VisitWithin(Farthest, id => Visit(id, needsTest: true))
-            : Filter.Collect(Found).Concat(VisitFound());
+            : Filter.Collect(Found).Concat(VisitFound(LoaderOfVisits));
 
         double Farthest() => best.IsFull ? RowOrder.DistanceIn(best.LastKey) : double.PositiveInfinity;
     }
@@ -149,7 +152,7 @@ internal sealed class PageScan : ShardScan
             }
         }
 
-        foreach (Pause pause in VisitFound()) yield return pause;
+        foreach (Pause pause in VisitFound(LoaderOfVisits)) yield return pause;
     }
 
     private Walk? WalkOfOrder() => Stage.Order switch
@@ -180,10 +183,18 @@ internal sealed class PageScan : ShardScan
             }
         }
 
-        for (int skipped = isOnlyPart ? Stage.Page.Offset : 0; rows?.Count > skipped;)
+        (Queue<int> next, int most) = (new(), loader.MayWaitForRows() ? RowLoader.LoadedAtOnce : 1);
+        for (int skipped = isOnlyPart ? Stage.Page.Offset : 0, loaded = 0; next.Count > 0 || rows?.Count > skipped; loaded--)
         {
-            int id = MemoryMarshal.Read<Head>(rows.LastPayload).Id;
-            rows.TakeLast();
+            for (; next.Count < most && rows?.Count > skipped; rows.TakeLast()) next.Enqueue(MemoryMarshal.Read<Head>(rows.LastPayload).Id);
+            if (most > 1 && loaded == 0)
+            {
+                List<int> ids = [.. next];
+                foreach (Pause pause in loader.Load(ids, one => !changed.ContainsKey(one))) yield return pause;
+                loaded = ids.Count;
+            }
+
+            int id = next.Dequeue();
             if (!changed.Remove(id, out Blob row)) row = Encode(id);
             written.Add(row);
             kept.Remove(id);

@@ -13,6 +13,12 @@ namespace Gache.Search.Results;
 /// <summary>Reads the columns of documents, from their records if possible, and otherwise from the store.</summary>
 internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter, IDocuments documents)
 {
+    /// <summary>The most documents that are read from disk together.</summary>
+    public const int LoadedAtOnce = 128;
+
+    /// <summary>A key leads to its items, and those to their large values. With little memory, one round may undo the other.</summary>
+    private const int MaxLoadRounds = 6;
+
     private readonly IndexDefinition definition = context.Index.Definition;
     private readonly List<VectorMatcher> distances = plan.Query.Vectors.ConvertAll(context.BindVector);
     private readonly List<KeyValuePair<byte[], byte[]>> fields = [];
@@ -27,6 +33,30 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
     private int computedId = -1;
     private int openedId = -1;
     private bool isOpen;
+
+    /// <summary>Returns true if some of these columns are read from documents, and those may be on disk.</summary>
+    public bool MayWaitFor(IEnumerable<int> columns) =>
+        documents.MayBeOnDisk && columns.Any(column => plan.First.Columns[column].Source == ColumnSource.Document);
+
+    /// <summary>Returns true if <see cref="Write"/> reads documents, and those may be on disk.</summary>
+    public bool MayWaitForRows() =>
+        documents.MayBeOnDisk && (plan.First.HasContent || MayWaitFor(Enumerable.Range(0, plan.First.Columns.Count)));
+
+    /// <summary>Pauses until the first of some documents are in memory, and leaves only those in the list.</summary>
+    /// <param name="ids">The documents.</param>
+    /// <param name="isWanted">False for one that has changed meanwhile.</param>
+    public IEnumerable<Pause> Load(List<int> ids, Func<int, bool> isWanted)
+    {
+        for (int round = 0; round < MaxLoadRounds; round++)
+        {
+            documents.BeginLoads();
+            int count = 1 + ids.FindIndex(id => isWanted(id) && !documents.Load(context.Index.KeyOf(id)));
+            if (count > 0) ids.RemoveRange(count, ids.Count - count);
+            context.Meter.Spend(4 * ids.Count);
+            if (documents.AreLoaded) break;
+            yield return default;
+        }
+    }
 
     /// <summary>Runs each APPLY and FILTER of the first stage on a document. Returns false if a FILTER drops it.</summary>
     public bool Passes(int id)

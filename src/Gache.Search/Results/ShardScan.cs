@@ -85,18 +85,33 @@ internal abstract class ShardScan
         return isCounted = true;
     }
 
-    protected IEnumerable<Pause> VisitFound()
+    /// <summary>Visits the matches.</summary>
+    /// <param name="loader">Loads their documents beforehand; null if a visit waits for no disk.</param>
+    protected IEnumerable<Pause> VisitFound(RowLoader? loader = null)
     {
-        while (VisitSome())
+        List<int> ids = [];
+        for (int loadedBelow = loader is null ? int.MaxValue : 0; ;)
+        {
+            if (visitedBelow >= loadedBelow)
+            {
+                ids.Clear();
+                for (int id = visitedBelow - 1; ids.Count < RowLoader.LoadedAtOnce && (id = Found.Ids.NextFrom(id + 1)) >= 0;) ids.Add(id);
+                if (ids.Count == 0) break;
+                foreach (Pause pause in loader!.Load(ids, id => !settled.Has(id))) yield return pause;
+                loadedBelow = ids[^1] + 1;
+            }
+
+            if (!VisitSome(loadedBelow)) break;
             if (Context.Meter.IsDue) yield return default;
+        }
     }
 
     /// <summary>Visits a few matches, unless the slice ends before. Returns false if none was left.</summary>
-    private bool VisitSome()
+    private bool VisitSome(int below)
     {
         Span<int> open = stackalloc int[PrefetchedRecords];
         (int count, int end) = (0, visitedBelow);
-        for (int seen = 0; seen < open.Length && Found.Ids.NextFrom(end) is >= 0 and int id; seen++)
+        for (int seen = 0; seen < open.Length && end < below && Found.Ids.NextFrom(end) is >= 0 and int id; seen++)
         {
             end = id + 1;
             if (!settled.Has(id)) open[count++] = id;

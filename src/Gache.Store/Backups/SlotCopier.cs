@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Backups;
@@ -43,7 +44,15 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
     /// <summary>The first slot that is not complete; null before the first page and after the last. Read it between pages.</summary>
     public int? NextSlot => capture?.NextSlot;
 
-    /// <summary>Copies the next page, with about half a millisecond of work.</summary>
+    /// <summary>Begins to read the next pages from disk. Returns a read that <see cref="CopyNext"/> should wait for, or null.</summary>
+    /// <param name="store">The state.</param>
+    public PageJob? Load(KeyValueStore store)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        return store.Pager.IsInUse ? store.Pager.Obstacle ?? capture?.Load() : null;
+    }
+
+    /// <summary>Copies the next page, with about half a millisecond of work. The first one may be empty.</summary>
     /// <param name="store">The state.</param>
     /// <param name="now">The shard's store time, in milliseconds.</param>
     /// <param name="target">Takes the page.</param>
@@ -59,9 +68,11 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
             begun = (from, from == begun.Slot ? begun.Tries + 1 : 1);
             if (begun.Tries > MostTries) return CopyState.Failed;
             capture = store.BeginCapture(Describe(store, now, from), maxKeptBytes);
+            if (Load(store) is not null) return CopyState.More;
         }
 
         capture.WritePage(target);
+        store.Trim(store.WaitsInApply);
         if (capture.NextSlot is not null) return CopyState.More;
         capture.End();
         return CopyState.Complete;

@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Memory;
 using Gache.Store.Moves;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 
@@ -17,6 +18,7 @@ internal sealed class SlotsCapture
     private readonly SlotTable table;
     private readonly Preimages preimages;
     private readonly long maxKeptBytes;
+    private readonly long maxCopyBytes;
     private readonly Queue<CopiedSlots> left; // the first one is being written
     private readonly SlotSet unwritten = new(); // those of them that have records
     private readonly ByteWriter records = new(1 << 14);
@@ -25,14 +27,17 @@ internal sealed class SlotsCapture
     private int tree = -1; // -1 between two slots
     private bool isFirst;
     private long keptBytes;
+    private LoadRounds rounds;
 
     /// <summary>Begins to keep old records.</summary>
     /// <param name="slots">The slots as they are now, in ascending order.</param>
     /// <param name="table">The records.</param>
     /// <param name="ledger">Counts the memory.</param>
     /// <param name="maxKeptBytes">The limit for old records, in bytes. Removed ones count only in <see cref="GiveUpIfLarge"/>.</param>
-    public SlotsCapture(IEnumerable<CopiedSlots> slots, SlotTable table, NativeLedger ledger, long maxKeptBytes)
+    /// <param name="coldBytes">The data on disk. Old records go there, too, so their limit grows with it while the store has space.</param>
+    public SlotsCapture(IEnumerable<CopiedSlots> slots, SlotTable table, NativeLedger ledger, long maxKeptBytes, long coldBytes)
     {
+        maxCopyBytes = Math.Max(maxKeptBytes, coldBytes / 2);
         (this.table, this.maxKeptBytes, preimages, left) = (table, maxKeptBytes, new Preimages(ledger), new Queue<CopiedSlots>(slots));
         foreach (CopiedSlots one in left)
         {
@@ -62,9 +67,20 @@ internal sealed class SlotsCapture
 
     private ReadOnlySpan<byte> LastKey => lastKey.AsSpan(0, lastKeyLength);
 
+    /// <summary>Begins to read the records of the next pages. Returns a read that the next one should wait for, or null.</summary>
+    public PageJob? Load()
+    {
+        if (HasEnded || IsOvertaken) return null;
+        if (rounds.Awaited is { } awaited) return awaited;
+        Loads needed = Load(pages: 1.25, isGuess: false);
+        Load(pages: 3, isGuess: true);
+        return rounds.Await(needed);
+    }
+
     /// <summary>Writes the next page, with about half a millisecond of work.</summary>
     public void WritePage(BackupWriter target)
     {
+        rounds = default;
         long end = target.Length + PageBytes;
         int recordsLeft = RecordsAPage;
         while (target.Length < end && recordsLeft-- > 0 && left.TryPeek(out CopiedSlots next))
@@ -94,7 +110,7 @@ internal sealed class SlotsCapture
         if (isBegun && (changedTree < tree || (changedTree == tree && key.SequenceCompareTo(LastKey) <= 0))) return;
         preimages.Keep(changedTree, key, in present, newWeight);
         Volatile.Write(ref keptBytes, preimages.Bytes);
-        IsOvertaken = preimages.CopyBytes > maxKeptBytes;
+        IsOvertaken = preimages.CopyBytes > maxCopyBytes;
     }
 
     /// <summary>Frees the old records if they exceed their limit together with the removed ones. The capture is then overtaken.</summary>
@@ -104,6 +120,24 @@ internal sealed class SlotsCapture
         IsOvertaken = true;
         preimages.Clear();
         Volatile.Write(ref keptBytes, 0);
+    }
+
+    private Loads Load(double pages, bool isGuess)
+    {
+        var ahead = new WalkAhead((long)(pages * RecordsAPage), (long)(pages * PageBytes), withValues: true, isGuess);
+        WalkAhead ofOld = ahead;
+        foreach (CopiedSlots next in left)
+        {
+            if (ahead.IsFull) break;
+            bool isBegun = tree >= 0 && tree % Slot.Count == next.First;
+            for (int one = isBegun ? tree : next.First; one < Trees.Count && unwritten.Contains(next.First); one += Slot.Count)
+            {
+                if (!ahead.IsFull) ofOld.Add(preimages.Records, one, one == tree ? LastKey : default);
+                ahead.Add(table.Blocks, one, one == tree ? LastKey : default);
+            }
+        }
+
+        return ahead.Loads.Awaited is null ? ofOld.Loads : ahead.Loads;
     }
 
     /// <summary>Writes the next records of a slot. Returns true if they were the last.</summary>

@@ -60,6 +60,7 @@ internal sealed unsafe partial class BlockForest
         ref nint link = ref LinkTo(note.Tree, note.Key, out _);
         if (link == 0 || LeafLink.IsCold(link) || LeafLink.IsWhole(link) != isTrial) return;
         ref uint used = ref LeafLink.BlockOf(link).Used32;
+        if (note.IsPassed) used &= note.Kept;
         if ((used & Block.WholeBit) == 0) Reduce(ref link, used | note.Kept, isTrial ? used & note.Kept : used);
         else if (!note.IsSecondTrial)
         {

@@ -103,7 +103,7 @@ internal sealed unsafe partial class BlockForest
         link = (nint)leaf.Address;
         RetireCopy(leaf);
         NoteStubs(leaf, areOnDisk: false);
-        pager.Clock.BeginTrial(new LeafNote(this, leaf.Slot, leaf.First.Key.ToArray(), kept));
+        pager.Clock.BeginTrial(new LeafNote(this, leaf.Slot, leaf.First.Key.ToArray(), kept, pager.IsPassed));
         return leaf;
     }
 

@@ -7,6 +7,9 @@ namespace Gache.Store.Blocks;
 /// <summary>Begins the reads that later searches need. Nothing here waits for the disk, and no block moves.</summary>
 internal sealed unsafe partial class BlockForest
 {
+    /// <summary>Only inner blocks of items have counts.</summary>
+    private const int LikelyKeysOfLeaf = 8;
+
     /// <summary>Looks at a record whose time has come. Returns false to end the search.</summary>
     public delegate bool DueVisitor(int slot, BlockRecord record, ref Loads loads);
 
@@ -75,6 +78,12 @@ internal sealed unsafe partial class BlockForest
         return span.Bytes;
     }
 
+    /// <summary>Loads the records of a tree from a key on, as far as they begin with a prefix, and a span lasts.</summary>
+    public void LoadPrefix(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix, ref LeafSpan span, ref Loads loads)
+    {
+        if (roots[tree] != 0) LoadSpan(ref roots[tree], default, 0, key, ref span, ref loads, prefix);
+    }
+
     /// <summary>Passes the keys of a slot whose time has come, and loads their leaves.</summary>
     /// <param name="slot">The slot.</param>
     /// <param name="now">The time.</param>
@@ -127,13 +136,15 @@ internal sealed unsafe partial class BlockForest
         return true;
     }
 
-    private void LoadSpan(ref nint link, Block parent, int child, ReadOnlySpan<byte> from, ref LeafSpan span, ref Loads loads)
+    private void LoadSpan(
+        ref nint link, Block parent, int child, ReadOnlySpan<byte> from, ref LeafSpan span, ref Loads loads,
+        ReadOnlySpan<byte> prefix = default)
     {
         if (!LeafLink.IsWhole(link) && !parent.IsNone && !from.IsEmpty) ReadNeighbors(parent, child, StepAt(parent, child));
         if (!TryOpen(ref link, ref loads))
         {
             bool isCounted = from.IsEmpty && !parent.IsNone && Trees.IsOfItems(parent.Slot);
-            span.Records -= isCounted ? parent[child].Below : 1;
+            span.Records -= isCounted ? parent[child].Below : from.IsEmpty ? LikelyKeysOfLeaf : 1;
             span.Bytes -= from.IsEmpty ? LeafLink.PlaceOf(LeafLink.CopyOf(link)).Bytes : 0;
             return;
         }
@@ -141,26 +152,30 @@ internal sealed unsafe partial class BlockForest
         Block block = LeafLink.BlockOf(link);
         if (block.Level > 0)
         {
-            for (int i = BlockSearch.ChildFor(block, from); i < block.Count && !span.IsOver && !loads.IsCut; i++, from = default)
-                LoadSpan(ref block[i].Link, block, i, from, ref span, ref loads);
+            for (int i = BlockSearch.ChildFor(block, from); !span.IsOver && !loads.IsCut; from = default)
+            {
+                LoadSpan(ref block[i].Link, block, i, from, ref span, ref loads, prefix);
+                if (++i == block.Count || !block[i].Key.StartsWith(prefix)) break;
+            }
 
             return;
         }
 
         RetireCopy(block);
-        int first = from.IsEmpty ? 0 : BlockSearch.LowerBound(block, from);
-        for (int i = first; span.HasValues && i < block.Count && !span.IsOver; i++)
+        int first = from.IsEmpty ? 0 : BlockSearch.LowerBound(block, from), end = prefix.IsEmpty ? block.Count : first;
+        while (end < block.Count && block[end].Key.StartsWith(prefix)) end++;
+        for (int i = first; span.HasValues && i < end && i - first < span.Records && !span.IsOver; i++)
         {
             pager.Values.Load(block[i], ref loads);
             span.Bytes -= block[i].OutsideBytes;
         }
 
-        span.Records -= block.Count - first;
-        span.Bytes -= (long)block.Used * (block.Count - first) / block.Count;
+        span.Records -= end - first;
+        span.Bytes -= (long)block.Used * (end - first) / block.Count;
     }
 
     /// <summary>The records and the bytes that are still to be loaded.</summary>
-    private struct LeafSpan
+    public struct LeafSpan
     {
         public long Records;
         public long Bytes;

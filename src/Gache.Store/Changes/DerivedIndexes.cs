@@ -1,4 +1,5 @@
 using Gache.Store.Eviction;
+using Gache.Store.Paging;
 
 namespace Gache.Store.Changes;
 
@@ -25,6 +26,9 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
 
     /// <summary>The kinds of work that were left after the last call of <see cref="Work"/>.</summary>
     public IndexWork Left { get; protected set; }
+
+    /// <summary>A read from disk that some of that work waits for; null if there is none.</summary>
+    public PageJob? Awaited { get; protected set; }
 
     /// <summary>True if applied writes were not indexed yet after that call. A build does not count.</summary>
     public bool AreBehind { get; protected set; }

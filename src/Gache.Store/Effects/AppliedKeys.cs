@@ -57,6 +57,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private long work;
     private long maxWork = MaxCommandWork;
     private long workBefore; // of earlier commands
+    private long freesAtBytes = long.MaxValue; // of the pager's LoadedBytes
     private (long Work, long Bytes) coldBefore; // the reads from disk before the series
 
     /// <inheritdoc/>
@@ -104,6 +105,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>True if the present request has waited for the disk so often that its command should rather run as a long one.</summary>
     public bool HasWaitedEnough { get; set; }
 
+    /// <summary>True if <see cref="FreeReadData"/> may move records during the present command.</summary>
+    internal bool MayFreeReadData => freesAtBytes != long.MaxValue;
+
     /// <summary>Is told the large values that commands find, while their replies may go into a receipt; else null.</summary>
     internal NamedValues? Found { get; private protected set; }
 
@@ -130,7 +134,21 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public void Expect(ReadOnlySpan<int> slots) => store.ExpectChanges(slots);
 
     /// <inheritdoc/>
-    public override void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys) => store.Expect(keys);
+    public override void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
+    {
+        store.Expect(keys);
+        var loads = new Loads(isGuess: true);
+        for (int i = 0; i < keys.Length && MayFreeReadData; i++) store.LoadKey(keys[i].Span, withValue: false, ref loads);
+    }
+
+    /// <inheritdoc/>
+    public sealed override void FreeReadData()
+    {
+        if (store.Pager.LoadedBytes < freesAtBytes) return;
+        store.Trim(waits: true);
+        store.Pager.IsPassed = true; // until the end of the mode that RefuseColdData has begun
+        freesAtBytes = store.Pager.LoadedBytes + WalkAhead.SliceBytes;
+    }
 
     /// <summary>Begins a command. All its changes stay, or none.</summary>
     /// <param name="slot">The slot that chose this shard for the command.</param>
@@ -140,11 +158,12 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
         (linking, HoldsDates, Awaited) = (null, false, null);
         maxWork = !IsLong ? MaxCommandWork : Limits is null ? MaxUnmeasuredWork : EndlessWork;
+        freesAtBytes = IsLong && store.Pager.IsInUse ? store.Pager.LoadedBytes + WalkAhead.SliceBytes : long.MaxValue;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
     }
 
     /// <summary>Lets the searches of a command throw a <see cref="ColdDataException"/>, unless it is long. Pass that to the next method.</summary>
-    public PagerMode RefuseColdData() => IsLong ? default : store.Pager.Refuse();
+    public PagerMode RefuseColdData() => IsLong ? store.Pager.Wait() : store.Pager.Refuse();
 
     /// <summary>Refuses the present command, because it has met data on disk. It may run again once that is read.</summary>
     public void Refuse(ColdDataException cold)
@@ -432,7 +451,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         if (Limits is not null) Measure(Limits, comingBytes: 0);
     }
 
-    /// <summary>Values that were read from disk stay in memory until the step ends, so they count as allocations do.</summary>
+    /// <summary>Data that was read from disk stays in memory until the step ends, so it counts as allocations do.</summary>
     private void Measure(CommandLimits limits, long comingBytes) => Refuse(IsLong
         ? meter.CheckLarge(limits, store.ResidentDataBytes, comingBytes)
         : meter.Check(limits, comingBytes + store.Pager.LoadedBytes - coldBefore.Bytes));

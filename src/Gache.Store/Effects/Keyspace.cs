@@ -134,6 +134,11 @@ public abstract class Keyspace
     /// <summary>Begins a move or a claim of items. No limit refuses its own growth. Dispose the result after it.</summary>
     public virtual MoveScope BeginMove() => default;
 
+    /// <summary>Lets the data leave memory again that a long command has read from disk. All bytes that were found become invalid.</summary>
+    public virtual void FreeReadData()
+    {
+    }
+
     /// <summary>Notes that the present command shortens a list, blocks on one, or reads as a consumer group.</summary>
     public virtual void NotePop()
     {

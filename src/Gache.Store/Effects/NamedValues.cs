@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Effects;
@@ -56,6 +57,22 @@ public sealed class NamedValues
 
         content = whole.Written;
         return reader.IsValid;
+    }
+
+    /// <summary>Loads the values that <see cref="TryRestore"/> will need for a receipt.</summary>
+    /// <param name="store">The store.</param>
+    /// <param name="logged">The id in the log.</param>
+    /// <param name="content">The content in the log.</param>
+    /// <param name="loads">Takes the reads.</param>
+    public static void Load(KeyValueStore store, ReceiptId logged, ReadOnlySpan<byte> content, ref Loads loads)
+    {
+        if (logged == PlainIdOf(logged)) return;
+        var reader = new ByteReader(content);
+        for (reader.ReadBlob(); reader.IsValid && reader.Remaining > 0 && !loads.IsCut; reader.ReadUInt32(), reader.ReadBlob())
+        {
+            int tree = (int)reader.ReadUInt32();
+            if (store.Table.Blocks.Load(tree, reader.ReadBlob(), ref loads) is { } record) store.Pager.Values.Load(record, ref loads);
+        }
     }
 
     /// <summary>Begins a request that may leave a receipt.</summary>

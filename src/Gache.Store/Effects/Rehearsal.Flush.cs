@@ -108,8 +108,10 @@ public sealed partial class Rehearsal
         foreach (int database in Store.DatabasesWithRecords(flush))
         {
             ReadOnlySpan<byte> prefix = Databases.PrefixOf(database);
+            int steps = 0;
             foreach (int slot in Store.SlotsWithRecords(flush, [database]))
             {
+                Store.ReadAhead(ref steps, slot, after: default, Slot.Count - 1, prefix);
                 for (cursor.SeekFrom(table.Blocks, slot, prefix); Store.FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
                     keys.Add((slot, cursor.Record.Key.ToArray()));
             }

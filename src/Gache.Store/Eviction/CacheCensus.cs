@@ -1,4 +1,5 @@
 using Gache.Store.Blocks;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Eviction;
@@ -18,25 +19,44 @@ public sealed class CacheCensus(KeyValueStore store, CacheKeys keys)
     private long allBytes;
     private long cacheBytes;
 
+    /// <summary>The read from disk at which the last slice has ended; null if there is none.</summary>
+    public PageJob? Awaited { get; private set; }
+
     /// <summary>Does the next slice. Returns the share from 0 to 1, or null if more slices are needed.</summary>
     public double? Continue()
     {
-        var cursor = default(BlockCursor);
-        for (int work = 0; slot < Slot.Count; slot++, after = [], work += WorkOfSlot)
+        if (Awaited is { IsDone: false }) return null;
+        ReadOnlySpan<byte> last = after;
+        Awaited = null;
+        try
         {
-            if (work >= MaxWork) return null;
-            for (store.SeekNext(ref cursor, slot, prefix: default, after); !cursor.IsAtEnd; cursor.MoveNext())
+            using PagerMode refusing = store.WaitsInApply ? default : store.Pager.Refuse();
+            Count(ref last);
+        }
+        catch (ColdDataException cold)
+        {
+            Awaited = store.LoadAllKeys(slot, last) ?? cold.Read;
+        }
+
+        after = last.ToArray();
+        return slot < Slot.Count ? null : cacheBytes / (double)Math.Max(1, allBytes);
+    }
+
+    private void Count(ref ReadOnlySpan<byte> last)
+    {
+        var cursor = default(BlockCursor);
+        long lastLoaded = store.Pager.LoadedBytes + WalkAhead.SliceBytes;
+        for (int work = 0; slot < Slot.Count && work < MaxWork; slot++, last = default, work += WorkOfSlot)
+        {
+            for (store.SeekNext(ref cursor, slot, prefix: default, last); !cursor.IsAtEnd; cursor.MoveNext())
             {
                 BlockRecord record = cursor.Record;
                 long bytes = KeyMemory.Of(store.Table, slot, record);
                 allBytes += bytes;
                 if (store.IsServed(slot) && keys.Contains(record.Key) && (record.Expires || !keys.NeedExpiry)) cacheBytes += bytes;
-                if (++work < MaxWork) continue;
-                after = record.Key.ToArray();
-                return null;
+                last = record.Key;
+                if (++work >= MaxWork || store.Pager.LoadedBytes >= lastLoaded) return;
             }
         }
-
-        return cacheBytes / (double)Math.Max(1, allBytes);
     }
 }

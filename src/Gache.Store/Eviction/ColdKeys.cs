@@ -1,6 +1,8 @@
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Items;
+using Gache.Store.Paging;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Eviction;
@@ -38,6 +40,9 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     /// <summary>False if a whole lap has met no key, and none has come since.</summary>
     public bool MayExist { get; private set; } = true;
 
+    /// <summary>The read from disk at which the last search has ended; null if there is none.</summary>
+    public PageJob? Awaited { get; private set; }
+
     /// <summary>The bytes that the last lap has left, plus the counted growth; the greatest value before the first lap has ended.</summary>
     public long LeftBytes => Math.Max(sparedBytes.Last, sparedBytes.Present);
 
@@ -46,19 +51,43 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
         keys.Application == 0 ? store.Bytes - store.Table.Applications.Total : store.Table.Applications.Of(keys.Application);
 
     /// <summary>Continues the lap until the found keys have this many bytes, or until the work of one search is done.</summary>
+    /// <remarks>It also ends at data on disk. The next search should wait for <see cref="Awaited"/> then.</remarks>
     public List<byte[]> Search(long wantedBytes)
     {
         List<byte[]> found = [];
+        ReadOnlySpan<byte> after = hand.After;
+        Awaited = null;
+        try
+        {
+            using PagerMode refusing = store.WaitsInApply ? default : store.Pager.Refuse();
+            Search(wantedBytes, found, ref after);
+        }
+        catch (ColdDataException cold)
+        {
+            var from = new ScanPosition(hand.Slot, after.ToArray());
+            var next = new ScanQuery(keys.Prefixes[hand.Prefix], from, Slot.Count - 1, MaxFound, int.MaxValue, WithValues: false);
+            Awaited = store.LoadScan(next) ?? cold.Read;
+        }
+
+        hand.After = after.ToArray();
+        if (hand.Slot == Slot.Count) EndLap();
+        return found;
+    }
+
+    private void Search(long wantedBytes, List<byte[]> found, ref ReadOnlySpan<byte> after)
+    {
         var cursor = default(BlockCursor);
+        long lastLoaded = store.Pager.LoadedBytes + WalkAhead.SliceBytes;
         FindEmptyPrefixes();
-        for (int work = 0; work < MaxWork && hand.Slot < Slot.Count; work++, MoveHand())
+        for (int work = 0; work < MaxWork && hand.Slot < Slot.Count && !HasReadEnough(); work++, MoveHand(), after = default)
         {
             bool hasKeys = keys.NeedExpiry ? store.Table.Dues.AreThereIn(hand.Slot) : !store.Table.Blocks.IsEmpty(hand.Slot);
             if (!hasKeys || !store.IsServed(hand.Slot)) continue;
             byte[] prefix = keys.Prefixes[hand.Prefix];
             if (keys.Application != 0 && store.KeyCountOf(hand.Slot, Databases.Of(prefix)) == 0) continue;
+            if (store.SparesRead(hand.Slot, prefix)) continue;
             work += WorkOfSeek;
-            for (store.SeekNext(ref cursor, hand.Slot, prefix, hand.After); store.FindMatch(ref cursor, hand.Slot, prefix);)
+            for (store.SeekNext(ref cursor, hand.Slot, prefix, after); store.FindMatch(ref cursor, hand.Slot, prefix);)
             {
                 BlockRecord record = cursor.Record;
                 if (MayGo(record) && IsCold(record))
@@ -67,18 +96,13 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
                     wantedBytes -= BytesOf(record);
                 }
 
-                if (++work >= MaxWork || wantedBytes <= 0 || found.Count == MaxFound)
-                {
-                    hand.After = record.Key.ToArray();
-                    return found;
-                }
-
+                after = record.Key;
+                if (++work >= MaxWork || wantedBytes <= 0 || found.Count == MaxFound || HasReadEnough()) return;
                 cursor.MoveNext();
             }
         }
 
-        if (hand.Slot == Slot.Count) EndLap();
-        return found;
+        bool HasReadEnough() => store.Pager.LoadedBytes >= lastLoaded;
     }
 
     /// <summary>Lets the samples so far say which keys are cold, if many were spared in a row. A whole lap may take seconds.</summary>

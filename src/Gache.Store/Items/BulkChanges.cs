@@ -64,7 +64,7 @@ public static class BulkChanges
         {
             long from = Math.Max(first, to - BatchItems);
             int count = (int)(to - from);
-            bool areMany = FindRuns(items.Read(from, count), from, isRemoved, runs, bitmap) > FewRuns;
+            bool areMany = FindRuns(items.Pass(from, count), from, isRemoved, runs, bitmap) > FewRuns;
             if (areMany && items.TryThin(from, count, bitmap[..ItemThinning.BitmapBytesOf(count)])) continue;
             for (var reader = new ByteReader(runs.Written); reader.Remaining > 0;)
                 if (!items.RemoveFrom(reader.ReadBlob(), reader.ReadUInt32())) return;
@@ -78,7 +78,7 @@ public static class BulkChanges
         long bytes = 0, cold = 0;
         foreach ((long first, long count) in ranges)
         {
-            foreach (Item item in items.Read(first, count))
+            foreach (Item item in items.Pass(first, count))
             {
                 if (isLeftOut?.Invoke(item) is true) continue;
                 if (item.Bytes.IsCold) cold++;

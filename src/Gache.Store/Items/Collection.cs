@@ -53,7 +53,7 @@ public sealed partial class Collection
         (Due, IsNew) = (stored.Due, false);
         if (CollectionHead.IsCompactIn(value))
         {
-            Compact = CompactItems.InStore(value);
+            Compact = keys.MayFreeReadData ? new CompactItems(value) : CompactItems.InStore(value);
             (count, Bytes) = (Items = Compact.Count, value.Length);
             return;
         }
@@ -147,7 +147,7 @@ public sealed partial class Collection
     public void ExpectAscending(long searches)
     {
         if (Compact is null && Exists && ascending.Version != table.Version && searches * ItemsPerSearch >= Items)
-            ascending = (table.Version, new AscendingSearch(table.Blocks, Tree));
+            ascending = (table.Version, new AscendingSearch(table, Tree));
     }
 
     /// <summary>Finds the value of an item.</summary>
@@ -223,6 +223,11 @@ public sealed partial class Collection
     /// <summary>Lists items from a rank on. The list ends early if the command is refused.</summary>
     /// <remarks>It goes by ranks, so other collections may change meanwhile.</remarks>
     public ItemReader Read(long first = 0, long most = long.MaxValue) => new(this, keys, table, first, most, step: 1);
+
+    /// <summary>Lists items as <see cref="Read"/> does, for a caller that holds no bytes of the store from one item to the next.</summary>
+    /// <remarks>So the items that a long command has read from disk can leave memory again (<see cref="Keyspace.FreeReadData"/>).</remarks>
+    public ItemReader Pass(long first = 0, long most = long.MaxValue, bool isBackwards = false) =>
+        new(this, keys, table, first, most, step: isBackwards ? -1 : 1) { FreesReadData = keys.MayFreeReadData };
 
     /// <summary>Lists items from a rank back to the first one, as <see cref="Read"/> does.</summary>
     public ItemReader ReadBackwards(long last, long most = long.MaxValue) => new(this, keys, table, last, most, step: -1);

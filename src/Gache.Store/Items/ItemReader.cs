@@ -37,6 +37,9 @@ public ref struct ItemReader
         get => compactItem.IsCompact ? compactItem : new Item(record, rank);
     }
 
+    /// <summary>True if each move may let data leave memory. See <see cref="Collection.Pass"/>.</summary>
+    internal bool FreesReadData { readonly get; init; }
+
     internal readonly BlockRecord Record => record;
 
     internal readonly long Rank => rank;
@@ -50,6 +53,7 @@ public ref struct ItemReader
         while (left > 0 && (ulong)(rank + step) < (ulong)collection.Items && !keys.IsRefused)
         {
             (rank, left) = (rank + step, left - 1);
+            if (FreesReadData) keys.FreeReadData();
             if (version == table.Layout && (uint)(index + step) < (uint)leafCount) index += step;
             else if (!TryEnterLeaf()) return true;
             BlockRecord next = record = leaf[index];

@@ -30,14 +30,14 @@ public readonly struct ItemsByRank
         if (ranks.Length <= 1 + (count / ItemsPerSearch)) return;
         records = keys.NewArray<BlockRecord>(count);
         for (ItemReader reader = collection.Read(first, count); reader.MoveNext();) records[reader.Rank - first] = reader.Record;
-        if (!keys.IsRefused) version = table.Version;
+        if (!keys.IsRefused) version = table.Layout;
     }
 
     /// <summary>Returns the item that has one of the announced ranks.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Item At(long rank)
     {
-        if (version != table.Version) return collection.At(rank);
+        if (version != table.Layout) return collection.At(rank);
         keys.Spend(WorkOfRead);
         return new Item(records[rank - first], rank);
     }

@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Moves;
@@ -31,6 +32,7 @@ public sealed class SlotExport : IDisposable
     private byte[] last = [];
     private int tree; // the one that is being read
     private int changedBytes;
+    private LoadRounds rounds;
 
     internal SlotExport(KeyValueStore store, SlotTable table, int slot)
     {
@@ -51,21 +53,53 @@ public sealed class SlotExport : IDisposable
 
     private bool IsWalked => tree >= Trees.Count;
 
+    private bool IsWalking => !IsWalked && changed.Count < ManyKeys && changedBytes < ManyBytes;
+
+    /// <summary>Begins to read the next records from disk. Returns a read that <see cref="Next"/> should wait for, or null.</summary>
+    /// <param name="maxBytes">The maximum length of its result, in bytes.</param>
+    public PageJob? Load(int maxBytes)
+    {
+        if (!store.Pager.IsInUse || HasFailed) return null;
+        if ((store.Pager.Obstacle ?? rounds.Awaited) is { } awaited) return awaited;
+        long bytes = (maxBytes / 4 * 5L) + BlockSizes.MaxBytes;
+        Loads needed = LoadWalk(bytes, isGuess: false, out bool endsInSlice);
+        LoadWalk(3 * bytes, isGuess: true, out _);
+        foreach (byte[] kept in order.Take(endsInSlice || !IsWalking ? RecordsASlice : 0))
+        {
+            BlockRecord? record = table.Blocks.Load(TreeOf(kept), kept.AsSpan(1), ref needed);
+            if (record is { } found) store.Pager.Values.Load(found, ref needed);
+            if ((bytes -= MovedRecords.HeadBytes + kept.Length + (record?.ValueLength ?? 0)) <= 0 || needed.IsCut) break;
+        }
+
+        return rounds.Await(needed);
+    }
+
     /// <summary>Returns the next records, with at most about half a millisecond of work.</summary>
     /// <param name="maxBytes">The maximum length of the result, in bytes. A single record may exceed it.</param>
     /// <returns>Encoded records, or empty if there are none now.</returns>
     public byte[] Next(int maxBytes)
     {
+        rounds = default;
         var records = new ByteWriter(4_096);
         Write(records, maxBytes);
         return records.Written.ToArray();
+    }
+
+    private int TreeOf(byte[] kept) => (kept[0] * Slot.Count) + SlotNumber;
+
+    private Loads LoadWalk(long bytes, bool isGuess, out bool ends)
+    {
+        var ahead = new WalkAhead(isGuess ? long.MaxValue : RecordsASlice / 4 * 5, bytes, withValues: true, isGuess);
+        for (int next = tree; IsWalking && next < Trees.Count; next += Slot.Count) ahead.Add(table.Blocks, next, next == tree ? last : []);
+        ends = !ahead.IsFull;
+        return ahead.Loads;
     }
 
     private void Write(ByteWriter records, int maxBytes)
     {
         if (HasFailed) return;
         int left = RecordsASlice;
-        while (!IsWalked && changed.Count < ManyKeys && changedBytes < ManyBytes)
+        while (IsWalking)
         {
             if (!Walk(records, maxBytes, ref left)) return;
             last = [];
@@ -75,7 +109,7 @@ public sealed class SlotExport : IDisposable
         while (changed.Count > 0 && left-- > 0)
         {
             byte[] kept = order.Peek();
-            int keptTree = (kept[0] * Slot.Count) + SlotNumber;
+            int keptTree = TreeOf(kept);
             ReadOnlySpan<byte> key = kept.AsSpan(1);
             bool fits = table.Blocks.TryFind(keptTree, key, out BlockRecord present)
                 ? MovedRecords.TryAppend(records, keptTree, present, maxBytes)

@@ -12,6 +12,12 @@ public sealed class ColdDataException : Exception
 
     /// <summary>True for a large value; false for a leaf.</summary>
     public bool IsOfValue { get; }
+
+    /// <summary>Breaks off work that has found a read to wait for. The replica repeats an inspection when that read is done.</summary>
+    public static void ThrowIfAwaited(PageJob? read)
+    {
+        if (read is { IsDone: false }) throw new ColdDataException(read, isOfValue: false);
+    }
 }
 
 /// <summary>The scratch file cannot be read or written, or has wrong bytes. The store cannot go on.</summary>

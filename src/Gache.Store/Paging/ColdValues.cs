@@ -85,7 +85,7 @@ internal sealed unsafe class ColdValues(Pager pager, NativeLedger ledger)
             Install(stub);
         }
 
-        if (isUse && MayDropBody(stub))
+        if (isUse && !pager.IsPassed && MayDropBody(stub))
         {
             stub->UsedLap = (ushort)pager.Lap;
             loaded.Remove(stub);

@@ -15,9 +15,12 @@ public struct LoadRounds
     public readonly bool AreOver => count > MaxRounds;
 
     /// <summary>Ends a round. Returns the read to wait for before the next one; null if the work must go on.</summary>
-    public PageJob? Await(in Loads loads)
+    public PageJob? Await(in Loads loads) => Await(loads.Awaited);
+
+    /// <inheritdoc cref="Await(in Loads)"/>
+    public PageJob? Await(PageJob? last)
     {
-        PageJob? awaited = loads.Awaited is null || ++count > MaxRounds ? null : loads.Awaited;
+        PageJob? awaited = last is null || ++count > MaxRounds ? null : last;
         Awaited = awaited;
         return awaited;
     }

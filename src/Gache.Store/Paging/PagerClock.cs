@@ -73,7 +73,7 @@ internal sealed class PagerClock(Pager pager)
 
     /// <summary>Evicts leaves and values. No code may hold a record, a path or a value of any forest.</summary>
     /// <param name="waits">True to wait for the disk until the store is within its budget.</param>
-    /// <param name="movesValues">False to leave large values where they are.</param>
+    /// <param name="movesValues">False to give no large value a stub. Bodies may still go.</param>
     /// <returns>True if blocks may have moved.</returns>
     public bool Trim(bool waits, bool movesValues)
     {
@@ -133,7 +133,7 @@ internal sealed class PagerClock(Pager pager)
         {
             if (turns == MaxTurns) return false;
             long before = pager.MovableBytes;
-            for (int left = 32; left > 0 && MovesValues && WantsMore && pager.Values.TryDropOldest();) left--;
+            for (int left = 32; left > 0 && only is null && WantsMore && pager.Values.TryDropOldest();) left--;
             for (int left = 32; left > 0 && trials.Count > LeastTrials && WantsMore; left--) End(trials.Dequeue(), only, isTrial: true);
             bool endsLap = pager.MovableBytes >= before && trials.Count <= LeastTrials && WantsMore && TurnHand(only);
             fruitlessLaps = pager.MovableBytes < before ? 0 : fruitlessLaps + (endsLap ? 1 : 0);
@@ -168,5 +168,7 @@ internal sealed class PagerClock(Pager pager)
 /// <param name="Tree">Its tree.</param>
 /// <param name="Key">A key that leads to it.</param>
 /// <param name="Kept">A bit for each record that should stay in memory.</param>
+/// <param name="IsPassed">True if the uses of its other records do not count (<see cref="Pager.IsPassed"/>).</param>
 /// <param name="IsSecondTrial">True if its trial was extended.</param>
-internal readonly record struct LeafNote(BlockForest Forest, int Tree, byte[] Key, uint Kept, bool IsSecondTrial = false);
+internal readonly record struct LeafNote(
+    BlockForest Forest, int Tree, byte[] Key, uint Kept, bool IsPassed = false, bool IsSecondTrial = false);

@@ -6,6 +6,7 @@ using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Paging;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Xunit;
 
@@ -34,6 +35,9 @@ public sealed class PagingTests
     [InlineData("command that reads")]
     [InlineData("command that writes")]
     [InlineData("plain write")]
+    [InlineData("read with a condition")]
+    [InlineData("scan")]
+    [InlineData("inspection")]
     public void A_request_that_waits_for_the_disk_holds_neither_a_hot_key_nor_the_heartbeats(string kind)
     {
         using Room room = Filled(voters: 3);
@@ -45,6 +49,13 @@ public sealed class PagingTests
         Task<bool> cold = kind switch
         {
             "read" => HasAsync(leader, job, ReadLevel.Linearizable),
+            "read with a condition" => HasRevisionAsync(),
+            "scan" => IsListedAsync(),
+            "inspection" => leader.Replica.InspectAsync(store =>
+            {
+                using PagerMode refusing = store.Pager.Refuse();
+                return store.TryGet(Slot.Of(KeyOf(job)), KeyOf(job), out _);
+            }),
             "plain write" => IsWrittenAsync(leader, KeyOf(job)),
             _ => new OneCommand(isReadOnly: kind == "command that reads", FollowHotKey).RunAtAsync(leader.Replica),
         };
@@ -58,6 +69,20 @@ public sealed class PagingTests
         leader.HoldsScratch = false;
         Assert.True(room.Answered(cold, withinTicks: 2));
         Assert.Equal((term, blockingReads), (leader.Core.Term, leader.Store.Pager.BlockingReads));
+
+        async Task<bool> HasRevisionAsync()
+        {
+            var terms = new ReadTerms { MinRevision = 1 };
+            using ReadAnswer read = await leader.Replica.ReadAsync(KeyOf(job), terms, CancellationToken.None).ConfigureAwait(false);
+            return read.IsFound;
+        }
+
+        async Task<bool> IsListedAsync()
+        {
+            var query = new ScanQuery(KeyOf(job), new ScanPosition(Slot.Of(KeyOf(job)), default), Slot.Of(KeyOf(job)), 1, 1, false);
+            Task<Inspected<ScanPage>> page = leader.Replica.InspectLatestAsync(store => store.Scan(query), continuesInline: true);
+            return (await page.ConfigureAwait(false)).Seen!.Keys.Count == 1;
+        }
 
         // It computes its key, as a script may. So nobody can read that beforehand.
         bool FollowHotKey(AppliedKeys keys)
@@ -105,6 +130,25 @@ public sealed class PagingTests
         leader.HoldsScratch = false;
 
         Assert.Equal(room.Answered(removal).Revision + 1, room.Answered(write).Revision);
+    }
+
+    [Fact]
+    public void A_follower_reads_the_large_value_of_a_receipt_before_it_applies_the_entry()
+    {
+        using Room room = Filled(voters: 3, count: 200, jobBytes: 3_000);
+        (Seat leader, Seat follower) = (room.Leader, room.Seats.Find(static seat => !seat.Leads)!);
+        (int job, long blockingReads) = (ColdJobOf(follower), follower.Store.Pager.BlockingReads);
+        using ReceiptWait wait = follower.Replica.ExpectReceipt(leader.Core.Term);
+
+        _ = new ForwardedCommand(wait, keys =>
+        {
+            byte[] value = keys.Find(KeyOf(job)).Value.ToArray();
+            keys.SetExpiry(KeyOf(job), new Expiry(ExpiryKind.After, 600_000));
+            return value;
+        }).RunAtAsync(leader);
+
+        Assert.Equal(ValueOf(job, 3_000), room.Answered(wait.Outcome).Content.ToArray());
+        Assert.Equal(blockingReads, follower.Store.Pager.BlockingReads);
     }
 
     [Fact]

@@ -18,6 +18,9 @@ internal sealed class TestScratch(int seed = 1) : IScratchFolder
     /// <summary>The share of the reads that the system's cache answers.</summary>
     public double CachedShare { get; set; }
 
+    /// <summary>Is called before each read that the system's cache does not answer.</summary>
+    public Action? BeforeRead { get; set; }
+
     /// <summary>Gives a store this disk, and small buffers.</summary>
     public TestScratch Attach(KeyValueStore store, long budgetBytes)
     {
@@ -53,12 +56,16 @@ internal sealed class TestScratch(int seed = 1) : IScratchFolder
     {
         public byte[] Bytes => bytes;
 
-        public void Read(long offset, Span<byte> into) => bytes.AsSpan((int)offset, into.Length).CopyTo(into);
+        public void Read(long offset, Span<byte> into)
+        {
+            disk.BeforeRead?.Invoke();
+            bytes.AsSpan((int)offset, into.Length).CopyTo(into);
+        }
 
         public bool TryReadCached(long offset, Span<byte> into)
         {
             bool isCached = disk.dice.NextDouble() < disk.CachedShare;
-            if (isCached) Read(offset, into);
+            if (isCached) bytes.AsSpan((int)offset, into.Length).CopyTo(into);
             return isCached;
         }
 

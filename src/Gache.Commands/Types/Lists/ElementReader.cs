@@ -21,6 +21,7 @@ internal ref struct ElementReader
     private long left;
 
     /// <summary>Reads a list with items, from an index on in either direction. No key may change meanwhile.</summary>
+    /// <remarks>The caller must hold no bytes of the store from one element to the next (<see cref="Collection.Pass"/>).</remarks>
     public ElementReader(DatabaseKeys keys, Collection list, long index, long count, bool isBackwards)
     {
         (this.keys, this.isBackwards, left) = (keys, isBackwards, count);
@@ -28,7 +29,7 @@ internal ref struct ElementReader
         long rank = index;
         if (index == (isBackwards ? list.Count - 1 : 0)) rank = isBackwards ? list.Items - 1 : 0;
         else if (list.Count > list.Items) (rank, firstOffset) = (list.FindElement(index, out int offset).Rank, offset);
-        items = isBackwards ? list.ReadBackwards(rank) : list.Read(rank);
+        items = count > 1 ? list.Pass(rank, isBackwards: isBackwards) : list.Read(rank);
     }
 
     /// <summary>Reads a range of a packed list.</summary>

@@ -83,7 +83,7 @@ internal readonly struct ItemList(DatabaseKeys keys, Collection items)
         bool mayBeInRuns = element.Length <= ListRun.MaxElementBytes;
 
         // It goes backwards, because the removal of a whole run changes the ranks behind it.
-        foreach (Item item in items.ReadBackwards(lastRank, mayBeInRuns ? lastRank - firstRank + 1 : 0))
+        foreach (Item item in items.Pass(lastRank, mayBeInRuns ? lastRank - firstRank + 1 : 0, isBackwards: true))
         {
             (int from, int to) = (item.Rank == firstRank ? firstOffset : 0, item.Rank == lastRank ? lastOffset + 1 : item.Elements);
             if (item.IsRun) left -= items.RemoveFromRun(item, from, to, element.Span);

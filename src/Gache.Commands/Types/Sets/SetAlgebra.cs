@@ -146,7 +146,7 @@ internal static class SetAlgebra
         Array.Sort(sets, static (a, b) => a.Count.CompareTo(b.Count));
         SetItems.ExpectMembersOf(sets[0], sets.AsSpan(1));
         long count = 0;
-        foreach (Item item in sets[0].Read())
+        foreach (Item item in sets[0].Pass())
         {
             int next = 1;
             while (next < sets.Length && SetItems.Contains(sets[next], item)) next++;
@@ -163,7 +163,7 @@ internal static class SetAlgebra
         if (sets is [var first, var second]) return UniteTwo(context, first, second);
         var members = new DistinctValues(context.Stored);
         foreach (Collection set in sets)
-            foreach (Item item in set.Read()) members.Add(SetItems.MemberOf(item));
+            foreach (Item item in set.Pass()) members.Add(SetItems.MemberOf(item));
 
         return members.Values;
     }
@@ -172,9 +172,9 @@ internal static class SetAlgebra
     private static CopiedValues UniteTwo(CommandContext context, Collection first, Collection second)
     {
         var members = new CopiedValues(context.Stored);
-        foreach (Item item in first.Read()) members.Add(SetItems.MemberOf(item));
+        foreach (Item item in first.Pass()) members.Add(SetItems.MemberOf(item));
         SetItems.ExpectMembersOf(second, [first]);
-        foreach (Item item in second.Read())
+        foreach (Item item in second.Pass())
             if (!SetItems.Contains(first, item)) members.Add(SetItems.MemberOf(item));
 
         return members;
@@ -188,10 +188,10 @@ internal static class SetAlgebra
         SetItems.ExpectMembersOf(first, larger);
         var removed = new DistinctValues(context.Stored);
         foreach (Collection set in sets.Where(set => 2 * set.Count < first.Count))
-            foreach (Item item in set.Read()) removed.Add(SetItems.WrittenOf(item));
+            foreach (Item item in set.Pass()) removed.Add(SetItems.WrittenOf(item));
 
         var members = new CopiedValues(context.Stored);
-        foreach (Item item in first.Read())
+        foreach (Item item in first.Pass())
         {
             bool isRemoved = removed.Values.Count > 0 && removed.TryFind(SetItems.WrittenOf(item), out _);
             for (int i = 0; i < larger.Length && !isRemoved; i++) isRemoved = SetItems.Contains(larger[i], item);

@@ -159,7 +159,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
     {
         if (source.Items.Kind == ValueKind.Set)
         {
-            foreach (Item item in source.Items.Read())
+            foreach (Item item in source.Items.Pass())
             {
                 keys.Spend(2L * item.Value.Length); // a long member is copied
                 if (!visit(SetItems.MemberOf(item), source.Weight)) return;
@@ -168,7 +168,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
         else if (source.Items.Compact is null)
         {
             var set = new SortedSetItems(keys, source.Items);
-            foreach (Item item in source.Items.Read(source.Items.RankOf(SortedSetItems.MemberPrefix), set.Count))
+            foreach (Item item in source.Items.Pass(source.Items.RankOf(SortedSetItems.MemberPrefix), set.Count))
                 if (!visit(set.NameOf(item), OrZero(Weigh(SortedSetItems.ScoreIn(item.Value), source)))) return;
         }
         else

@@ -26,6 +26,7 @@ internal sealed class SortPattern
     public bool NamesKeys { get; }
 
     /// <summary>Finds the value for an element. A key that the caller may not read refuses the command (P13).</summary>
+    /// <remarks>The value is valid until the next call. The element must be a copy.</remarks>
     /// <returns>False if the key or the field is missing, or if the key has another type.</returns>
     public bool TryFind(CommandContext context, ReadOnlySpan<byte> element, out ReadOnlySpan<byte> value)
     {
@@ -38,6 +39,7 @@ internal sealed class SortPattern
         if (!context.Allows(KeyAccess.Read, key))
             return context.Refuse($"{CommandErrors.NoRight("key", KeyAccess.Read, key)}. Nothing was done.");
 
+        context.Stored.FreeReadData();
         if (!field.IsEmpty) return Hash.TryFind(context, key, out Hash hash) && hash.TryGet(field.Span, out value);
         bool isString = StoredString.TryFind(context, key, out StoredString found);
         value = found.Read();

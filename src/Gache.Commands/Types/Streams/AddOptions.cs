@@ -97,7 +97,7 @@ internal struct AddOptions
                 (removed, keptBeforeLast) = (removed + run, kept);
             }
 
-            foreach (Item entry in stream.Read(kept, removed < most ? end - removed - kept : 0))
+            foreach (Item entry in stream.Pass(kept, removed < most ? end - removed - kept : 0))
             {
                 if (!references.IsNeeded(StreamEntry.IdOf(entry.Key))) break;
                 kept++;
@@ -114,7 +114,7 @@ internal struct AddOptions
         if (limit != 0) count = Math.Min(count, limit ?? DefaultLimit);
         int step = mode is null or RemovalMode.KeepReferences ? StepEntries : 1; // as in Redis
         long taken = 0, bytes = 0, bytesBeforeStep = 0, read = 0;
-        foreach (Item entry in stream.Read(0, count))
+        foreach (Item entry in stream.Pass(0, count))
         {
             (read, bytes) = (read + 1, bytes + entry.Bytes.Length);
             if (read - taken < step && bytes - bytesBeforeStep < StepBytes && read < stream.Length) continue;

@@ -146,6 +146,9 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
     /// <summary>Lists entries from an index on.</summary>
     public ItemReader Read(long index, long count) => Items.Read(FirstRank + index, count);
 
+    /// <summary>Lists entries as <see cref="Collection.Pass"/> does.</summary>
+    public ItemReader Pass(long index, long count) => Items.Pass(FirstRank + index, count);
+
     /// <summary>Writes an array of entries from an index on, or from there backwards. They must exist.</summary>
     public void WriteEntries(RespWriter reply, long index, long count, bool isBackwards = false)
     {

@@ -82,6 +82,7 @@ internal sealed class SearchScheduler(
                 Inspected<bool> isBehind = await own.InspectOwnAsync(permit, static (store, _) =>
                 {
                     store.Indexes!.Work(IndexWork.Keys);
+                    if (store.Indexes.Left.HasFlag(IndexWork.Keys)) ColdDataException.ThrowIfAwaited(store.Indexes.Awaited);
                     return store.Indexes.Left.HasFlag(IndexWork.Keys);
                 }).ConfigureAwait(false);
                 if (isBehind.Refusal is not null || !isBehind.Seen) return isBehind.Refusal is null;
@@ -219,9 +220,10 @@ internal sealed class SearchScheduler(
     /// <summary>Runs in the replica's step, and returns its time.</summary>
     private TimeSpan RunSlice(PendingSearch pending)
     {
+        ColdDataException.ThrowIfAwaited(pending.Awaited);
         long began = router.Time.GetTimestamp();
         int left = pace.Units;
-        while (pending.RunSlice(Math.Min(left, UnitsBetweenChecks)))
+        while (pending.RunSlice(Math.Min(left, UnitsBetweenChecks)) && pending.Awaited is null)
         {
             if ((left -= UnitsBetweenChecks) <= 0 || router.Time.GetElapsedTime(began) >= SliceTime) break;
         }

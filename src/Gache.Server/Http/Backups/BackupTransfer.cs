@@ -9,6 +9,7 @@ using Gache.Replication.Reads;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Store.Backups;
+using Gache.Store.Paging;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
@@ -113,8 +114,11 @@ internal sealed class BackupTransfer
     /// <summary>Copies the next page. Returns false if it ended the answer instead.</summary>
     private async Task<bool> CopyPageAsync()
     {
-        Inspected<(CopyState State, ulong Revision)> page =
-            await shard.InspectOwnAsync(permit, (store, now) => (copier.CopyNext(store, now, backup), store.Revision)).ConfigureAwait(false);
+        Inspected<(CopyState State, ulong Revision)> page = await shard.InspectOwnAsync(permit, (store, now) =>
+        {
+            ColdDataException.ThrowIfAwaited(copier.Load(store));
+            return (copier.CopyNext(store, now, backup), store.Revision);
+        }).ConfigureAwait(false);
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the thread that ran the step has other work
         if (page.Refusal is { } refusal && !context.Response.HasStarted)
         {

@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Commands.Types.Dumps;
 using Gache.Rdb;
+using Gache.Replication.Paging;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -27,6 +28,7 @@ internal sealed class ScratchStore : IDisposable
     /// <summary>Creates an empty store. The date is that of deliveries which name none, in milliseconds since 1970.</summary>
     public ScratchStore(long date)
     {
+        ScratchSpace.Temporary.Attach(store);
         store.Apply(1, FeatureLevels.Encode(FeatureLevels.Latest));
         rehearsal = new Rehearsal(store, MaxEntryBytes) { IsLong = true };
         replies = ReplyBuffer.Unbudgeted(rehearsal, MaxReplyBytes);
@@ -63,6 +65,7 @@ internal sealed class ScratchStore : IDisposable
     public SourceKey? Read(byte[] name)
     {
         if (lost.ReasonOf(0, name) is { } reason) return SourceKey.Bad(0, name, reason);
+        store.Trim(waits: true); // the last key was read whole
         var keys = new AppliedKeys(store);
         keys.Begin(moment with { RealDate = 0 });
         keys.BeginCommand(slot: 0, outdated: null);
