@@ -15,7 +15,7 @@ public interface IDocuments
     /// <summary>Gets whether <see cref="TryOpen"/> may wait for a disk, unless the document was loaded.</summary>
     bool MayBeOnDisk { get; }
 
-    /// <summary>Gets whether all documents since <see cref="BeginLoads"/> were in memory. If not, load them again in the next slice.</summary>
+    /// <summary>Gets whether all documents since <see cref="BeginLoads"/> were in memory. If not, load them in a later slice.</summary>
     bool AreLoaded { get; }
 
     /// <summary>Begins a series of loads.</summary>

@@ -49,7 +49,8 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
     public PageJob? Load(KeyValueStore store)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return store.Pager.IsInUse ? store.Pager.Obstacle ?? capture?.Load() : null;
+        if (!store.Pager.IsInUse) return null;
+        return store.Pager.Obstacle is { IsDone: false } obstacle ? obstacle : capture?.Load();
     }
 
     /// <summary>Copies the next page, with about half a millisecond of work. The first one may be empty.</summary>

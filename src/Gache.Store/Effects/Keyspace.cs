@@ -134,7 +134,7 @@ public abstract class Keyspace
     /// <summary>Begins a move or a claim of items. No limit refuses its own growth. Dispose the result after it.</summary>
     public virtual MoveScope BeginMove() => default;
 
-    /// <summary>Lets the data leave memory again that a long command has read from disk. All bytes that were found become invalid.</summary>
+    /// <summary>Lets the data leave memory that a long command has read from disk. All found bytes become invalid.</summary>
     public virtual void FreeReadData()
     {
     }

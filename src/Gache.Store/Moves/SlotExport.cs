@@ -60,7 +60,7 @@ public sealed class SlotExport : IDisposable
     public PageJob? Load(int maxBytes)
     {
         if (!store.Pager.IsInUse || HasFailed) return null;
-        if ((store.Pager.Obstacle ?? rounds.Awaited) is { } awaited) return awaited;
+        if ((rounds.Awaited ?? store.Pager.Obstacle) is { IsDone: false } awaited) return awaited;
         long bytes = (maxBytes / 4 * 5L) + BlockSizes.MaxBytes;
         Loads needed = LoadWalk(bytes, isGuess: false, out bool endsInSlice);
         LoadWalk(3 * bytes, isGuess: true, out _);

@@ -87,7 +87,8 @@ public sealed class WalkTests : IDisposable
     public void A_page_in_key_order_is_full(int tags, bool withValues)
     {
         Fill(number => KeyOf(number, tags));
-        var merge = new OrderedMerge(new("k2"u8.ToArray(), default, SlotSet.All, 1_000, ScanQuery.MaxBytesOfPage) { WithValues = withValues });
+        var query = new OrderedQuery("k2"u8.ToArray(), default, SlotSet.All, 1_000, ScanQuery.MaxBytesOfPage) { WithValues = withValues };
+        var merge = new OrderedMerge(query);
         while (!merge.IsComplete) merge.Add(Repeat(() => store.Scan(merge.Rest)));
         Assert.Equal(NamesWith("k2", tags).Take(1_000), merge.Keys.Select(NameOf));
         AssertSmooth();
