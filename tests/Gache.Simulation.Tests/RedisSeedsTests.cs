@@ -65,6 +65,12 @@ public class RedisSeedsTests
         reports.HaveEach(2, RedisCounts.ColdValues, PagedStores.OldRecords);
     }
 
+    [Theory]
+    [InlineData(Features.Search | Features.Commands | Features.LargeCommands | Features.Shards)]
+    [InlineData(Features.Eviction | Features.Watchers)]
+    public void Searches_scans_moves_and_eviction_pass_data_on_disk(Features features) =>
+        PlayedSeeds.Play(MixedWorld.Of(Features.ColdValues | features, seconds: 15), 1);
+
     [Fact]
     public void A_scratch_file_that_fails_or_has_wrong_bytes_ends_its_node_and_loses_nothing() => PlayedSeeds
         .Play(MixedWorld.Of(Features.ColdValues | Features.Workers, seconds: 15) with { Faults = [FaultKind.DiskError] }, 1)
