@@ -59,7 +59,7 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IWorldPa
     /// <summary>Returns true if a node and its replica use the limits of one whole change, and no confirmed one is lost.</summary>
     private bool UsesFinalLimits(SimulatedNode node, SettingValues values) => values.IdleSeconds is > 0 and var value
         ? (value >= confirmed || unconfirmed.Contains(value) || !withLimits.Contains(confirmed))
-            && node.Shard!.Status.MaxStoreBytes == LeastLimitBytes + value
+            && node.Shard!.Status.MaxMemoryBytes == LeastLimitBytes + value
             && values.SubscriberBuffer.HardBytes == LeastLimitBytes + value
             && values.Evict?.ToString() == $"db0/cache{value}:*"
         : !withLimits.Contains(confirmed);
