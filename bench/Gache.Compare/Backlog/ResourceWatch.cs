@@ -99,7 +99,8 @@ internal sealed partial class ResourceWatch : IDisposable
                 else if (target.StartsWith(folder + '/', StringComparison.Ordinal))
                 {
                     using SafeFileHandle file = File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
-                    lengths[target.Replace(Deleted, "", StringComparison.Ordinal)] = RandomAccess.GetLength(file);
+                    bool isScratch = target.EndsWith($"/scratch{Deleted}", StringComparison.Ordinal); // they all had this name
+                    lengths[isScratch ? path : target.Replace(Deleted, "", StringComparison.Ordinal)] = RandomAccess.GetLength(file);
                     if (DropsCache) _ = Advise(file, 0, 0, DontNeed);
                 }
             }
