@@ -140,6 +140,7 @@ public sealed class CommandCall
         context.MaxValueBytes = Math.Min(Options.MaxValueBytes, StoreLimits.MaxValueBytes);
         context.Reply.IsVersion3 = Options.IsVersion3;
         (context.Rights, context.Kinds, context.NeedsLeader) = (Options.Rights ?? KeyRights.None, null, false);
+        if (context.Stored.IsLong) context.Stored.ReadAhead(Keys());
         bool hasWatchedChanged = HasWatchedChanged(context.Stored);
         if (IsTransaction && hasWatchedChanged)
         {

@@ -46,8 +46,21 @@ public sealed class ColdWalkTests : IDisposable
         disk.BeforeRead = () => mostBytes = Math.Max(mostBytes, Store.ResidentBytes);
         string line = command.Replace("!", TextOf(Count - 1), StringComparison.Ordinal);
 
-        Assert.Equal(reply, keys.Ask([.. line.Split(' ').Select(static word => word.Replace('~', ' '))]));
+        Assert.Equal(reply, keys.Ask(WordsOf(line)));
         Assert.InRange(mostBytes, 1, BudgetBytes + (4 << 20));
+    }
+
+    [Theory]
+    [InlineData("MGET")]
+    [InlineData("EXISTS")]
+    [InlineData("EVAL for~_,key~in~ipairs(KEYS)~do~redis.call('TTL',key)~end 2000")]
+    public void A_long_command_reads_its_named_keys_ahead(string command)
+    {
+        Fill("SET {q}# ?");
+        (long reads, long blockingReads) = (Store.Pager.ReadCount, Store.Pager.BlockingReads);
+        disk.RunJobsInEachRead();
+        keys.Ask([.. WordsOf(command), .. Enumerable.Range(0, 2_000).Select(static number => $"{{q}}{9 * number}")]);
+        Assert.InRange(Store.Pager.BlockingReads - blockingReads, 1, (Store.Pager.ReadCount - reads) / 10);
     }
 
     [Theory]
@@ -59,7 +72,7 @@ public sealed class ColdWalkTests : IDisposable
         Fill("SET {q}# ?");
         Store.WaitsInApply = false;
         using PagerMode refusing = Store.Pager.Refuse();
-        Assert.Throws<ColdDataException>(() => keys.Ask([.. script.Split(' ').Select(static word => word.Replace('~', ' '))]));
+        Assert.Throws<ColdDataException>(() => keys.Ask(WordsOf(script)));
     }
 
     [Theory]
@@ -114,6 +127,8 @@ public sealed class ColdWalkTests : IDisposable
     }
 
     private static byte[][] Split(string line) => [.. line.Split(' ').Select(Encoding.ASCII.GetBytes)];
+
+    private static string[] WordsOf(string line) => [.. line.Split(' ').Select(static word => word.Replace('~', ' '))];
 
     private static string TextOf(int number) => $"{number:D9}".PadRight(900, 'x');
 

@@ -85,7 +85,6 @@ internal static class KeyCommands
         for (int i = 1; i < args.Count; i++)
         {
             context.Stored.FreeReadData();
-            context.Keys.ReadAhead(args, i);
             count += context.Keys.Find(args[i]).Exists ? 1 : 0;
         }
 

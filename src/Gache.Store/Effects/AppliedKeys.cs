@@ -35,6 +35,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private const long MaxRepeatedWork = 8L << 20;
 
     private const int MaxLoadedKeys = 1_024;
+    private const int NamedKeysAhead = 128;
 
     /// <summary>The work of finding a key.</summary>
     private const int WorkOfKey = 2_048;
@@ -51,6 +52,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private List<(int Slot, string Prefix)>? newLinks;
     private LinkKind? linking; // of the present command; null if its links are not noted
     private BitArray? namedSlots; // of the present command, if its links are required
+    private Queue<ReadOnlyMemory<byte>>? named; // by the present long command, and not read ahead yet
     private bool awaitsValue;
     private long nextCheck;
     private SlotSet? without;
@@ -134,11 +136,13 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public void Expect(ReadOnlySpan<int> slots) => store.ExpectChanges(slots);
 
     /// <inheritdoc/>
-    public override void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
+    public override void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys) => store.Expect(keys);
+
+    /// <inheritdoc/>
+    public sealed override void ReadAhead(IEnumerable<ReadOnlyMemory<byte>> keys)
     {
-        store.Expect(keys);
-        var loads = new Loads(isGuess: true);
-        for (int i = 0; i < keys.Length && MayFreeReadData; i++) store.LoadKey(keys[i].Span, withValue: false, ref loads);
+        named = MayFreeReadData ? new Queue<ReadOnlyMemory<byte>>(keys) : null;
+        for (int i = 0; i < NamedKeysAhead && named is not null; i++) LoadNextNamed();
     }
 
     /// <inheritdoc/>
@@ -156,7 +160,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void BeginCommand(int slot, SlotSet? outdated)
     {
         (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
-        (linking, HoldsDates, Awaited) = (null, false, null);
+        (linking, HoldsDates, Awaited, named) = (null, false, null, null);
         maxWork = !IsLong ? MaxCommandWork : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         freesAtBytes = IsLong && store.Pager.IsInUse ? store.Pager.LoadedBytes + WalkAhead.SliceBytes : long.MaxValue;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
@@ -427,12 +431,20 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         slot = Slot.Of(key.Span);
         Spend(WorkOfKey);
+        if (named is not null) LoadNextNamed();
         Reach(slot, slot, key.Span);
         if (slot == FirstSlot) return Verdict == CommandEnd.Done;
         SpansSlots = true;
         if (!IsServed(slot)) RefuseFor(slot);
         Link(slot, key.Span);
         return Verdict == CommandEnd.Done;
+    }
+
+    private void LoadNextNamed()
+    {
+        var loads = new Loads(isGuess: true);
+        if (named!.TryPeek(out ReadOnlyMemory<byte> key)) store.LoadKey(key.Span, withValue: false, ref loads);
+        if (!loads.IsCut && !named.TryDequeue(out _)) named = null;
     }
 
     private void Link(int slot, ReadOnlySpan<byte> key)

@@ -14,6 +14,7 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
     /// <summary>The work of a slice, in passed records: some milliseconds. Its effects always fit into one entry.</summary>
     private const int MaxWork = 1 << 18;
 
+    private const int SlotsBetweenLoads = 16;
     private const int WorkOfChange = 64;
 
     private readonly KeyValueStore store = keys.ReachAllSlots(out _);
@@ -25,9 +26,11 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
     /// <returns>The arguments for the next slice. After the last one, the slot is <see cref="Slot.Count"/>.</returns>
     public (int Slot, byte[] After) Release(int slot, byte[] after)
     {
+        int searched = 0;
         for (SlotSet served = keys.ServedSlots(); slot < Slot.Count && served.Contains(slot); (slot, after) = (slot + 1, []))
         {
             bool hasExpiries = store.Table.Dues.AreThereIn(slot) || store.Table.Dues.AreThereIn(DueKeys.HashesOf(slot));
+            if (hasExpiries && store.Table.Blocks.ColdBytes > 0 && searched++ % SlotsBetweenLoads == 0) store.LoadAllKeys(slot, after);
             if (hasExpiries && !TryReleaseSlot(slot, ref after)) break;
         }
 

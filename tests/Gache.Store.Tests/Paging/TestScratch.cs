@@ -41,6 +41,14 @@ internal sealed class TestScratch(int seed = 1) : IScratchFolder
         }
     }
 
+    /// <summary>Lets each wait for a read end all background work, as on a disk that does many reads at once.</summary>
+    public void RunJobsInEachRead() => BeforeRead = () =>
+    {
+        BeforeRead = null;
+        RunJobs();
+        RunJobsInEachRead();
+    };
+
     /// <summary>Changes every byte on the disk.</summary>
     public void Damage() => files.ForEach(static file => file.Bytes.AsSpan().Fill(1));
 

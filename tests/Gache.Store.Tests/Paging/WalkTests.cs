@@ -278,15 +278,8 @@ public sealed class WalkTests : IDisposable
     private void AssertReadsAhead(Func<bool> apply)
     {
         (long reads, long blockingReads) = (store.Pager.ReadCount, store.Pager.BlockingReads);
-        disk.BeforeRead = RunOthers;
+        disk.RunJobsInEachRead();
         Assert.True(apply());
         Assert.InRange(store.Pager.BlockingReads - blockingReads, 1, (store.Pager.ReadCount - reads) / 10);
-
-        void RunOthers()
-        {
-            disk.BeforeRead = null;
-            disk.RunJobs();
-            disk.BeforeRead = RunOthers;
-        }
     }
 }
