@@ -14,11 +14,15 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
     /// <summary>The work of a slice, in passed records: some milliseconds. Its effects always fit into one entry.</summary>
     private const int MaxWork = 1 << 18;
 
+    /// <summary>A slice reads 4 MiB from disk at most.</summary>
+    private const int LoadedBytesOfWork = 16;
+
     private const int SlotsBetweenLoads = 16;
     private const int WorkOfChange = 64;
 
     private readonly KeyValueStore store = keys.ReachAllSlots(out _);
-    private int work;
+    private long work;
+    private long loadedBytes; // of the pager, when the work was last counted
 
     /// <summary>Releases the dates after a key, and goes on through the next slots while the shard serves them.</summary>
     /// <param name="slot">A slot that the shard serves.</param>
@@ -26,7 +30,7 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
     /// <returns>The arguments for the next slice. After the last one, the slot is <see cref="Slot.Count"/>.</returns>
     public (int Slot, byte[] After) Release(int slot, byte[] after)
     {
-        int searched = 0;
+        (int searched, loadedBytes) = (0, store.Pager.LoadedBytes);
         for (SlotSet served = keys.ServedSlots(); slot < Slot.Count && served.Contains(slot); (slot, after) = (slot + 1, []))
         {
             bool hasExpiries = store.Table.Dues.AreThereIn(slot) || store.Table.Dues.AreThereIn(DueKeys.HashesOf(slot));
@@ -53,7 +57,8 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
             (ulong due, bool hasDatedFields) = (record.Due, FieldDues.Of(record).First.Date != 0);
             if ((!Dates.IsHeld(due) && !hasDatedFields) || IsOfRunningImport(record.Key))
             {
-                if (++work >= MaxWork) after = record.Key.ToArray();
+                (work, loadedBytes) = (work + 1 + ((store.Pager.LoadedBytes - loadedBytes) / LoadedBytesOfWork), store.Pager.LoadedBytes);
+                if (work >= MaxWork) after = record.Key.ToArray();
                 cursor.MoveNext();
                 continue;
             }
