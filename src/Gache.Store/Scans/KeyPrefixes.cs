@@ -18,7 +18,7 @@ public static class KeyPrefixes
     private static readonly SearchValues<byte> GroupWordEnds = SearchValues.Create(":/-_.{}|#=@ "u8);
     private static readonly SearchValues<byte> HexDigits = SearchValues.Create("0123456789abcdefABCDEF"u8);
 
-    /// <summary>Returns the length of the part before a name's first id, such as <c>rq:job:</c>; 0 if there is no such part.</summary>
+    /// <summary>Returns the length of the part before a name's first id, such as <c>shop:cart:</c>; 0 if there is no such part.</summary>
     /// <remarks>Keys of one type that agree in this part are one group. The braces of a hash tag only separate words.</remarks>
     public static int GroupLengthIn(ReadOnlySpan<byte> name)
     {
@@ -37,7 +37,7 @@ public static class KeyPrefixes
     /// <summary>Returns the length of a name's first prefix; 0 if it has none.</summary>
     /// <remarks>
     /// A prefix ends with the first colon or slash. It ends earlier with a <c>-</c>, <c>_</c> or <c>.</c> that an id follows, as in
-    /// <c>celery-task-meta-</c>. Without either, it has the first two words, as <c>laravel_cache_</c> has.
+    /// <c>user-session-data-</c>. Without either, it has the first two words, as <c>laravel_cache_</c> has.
     /// </remarks>
     public static int LengthIn(ReadOnlySpan<byte> name)
     {

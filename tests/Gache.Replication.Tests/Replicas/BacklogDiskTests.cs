@@ -133,6 +133,7 @@ public sealed class BacklogDiskTests : IDisposable
         {
             SnapshotAfterBytes = 256 << 10,
             ReservedDiskBytes = 256 << 10,
+            MaxStoreBytes = 64 << 20, // the disk limits only data that may exceed the memory
             Past = ShortPast,
             Settings = settings,
         });
