@@ -36,7 +36,7 @@ public sealed record ReplicaStart(
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public static ReplicaStart Open(
         IFileSystem files, DataFolder folder, FolderIdentity identity, LogOptions logOptions, RaftOptions raftOptions, Random random,
-        ReplicaOptions? replica = null, TimeProvider? time = null)
+        ReplicaOptions? replica = null, TimeProvider? time = null, ScratchSpace? ofTool = null)
     {
         folder.CreateNodeFolders(identity.Node);
         var snapshots = new SnapshotFolder(files, folder.SnapshotsOf(identity.Node), identity.Shard);
@@ -52,6 +52,7 @@ public sealed record ReplicaStart(
             // Without its last vote, it could vote twice in one term.
             if (recovered.MayLackHardState && !IsAlone(core)) throw recovered.Passed!;
             if (replica is not null) PagerWatch.Prepare(store, folder.ScratchOf(identity.Node, time), replica);
+            else ofTool?.Attach(store);
             long snapshotBytes = LoadSnapshot(store, snapshots, recovered, folder.SnapshotsOf(identity.Node), damages);
             snapshots.DeleteLater(recovered.Snapshot?.Index ?? 0);
             return new ReplicaStart(core, log, store, snapshots, snapshotBytes, recovered) { Damages = damages };

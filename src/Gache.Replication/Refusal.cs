@@ -88,6 +88,9 @@ public enum LimitCause : byte
 
     /// <summary>The application has reached its quota.</summary>
     Quota,
+
+    /// <summary>The data has a limit of its own. The text says whether that limit or the memory is reached.</summary>
+    Data,
 }
 
 /// <summary>An answer without a result. It is a value, not an exception, because exceptions are for faults.</summary>
@@ -109,7 +112,10 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
 
     /// <summary>The same, if the data has a limit of its own.</summary>
     public static Refusal WouldPassDataLimit { get; } =
-        new(RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-data");
+        new(RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-data")
+        {
+            Cause = LimitCause.Data,
+        };
 
     /// <summary>The refusal of a write that grows the data while a drain needs the rest of a disk.</summary>
     public static Refusal BacklogDiskFull { get; } = new(

@@ -293,7 +293,6 @@ public sealed class BacklogTests : IDisposable
     [Theory]
     [InlineData("volatile-lru")]
     [InlineData("bull:,Volatile_LRU")]
-    [InlineData("on")]
     [InlineData("*")]
     [InlineData("[bull:,queue:]")]
     [InlineData("“bull:”")]
@@ -301,7 +300,7 @@ public sealed class BacklogTests : IDisposable
     public void A_policy_or_a_stray_sign_is_no_list_of_queues(string list)
     {
         Assert.Null(CacheKeys.ParseOverflow(list, out string? error));
-        Assert.StartsWith("list the prefixes or databases of your queues", error, StringComparison.Ordinal);
+        Assert.StartsWith("use yes or no", error, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -38,11 +38,12 @@ public sealed class BackupSourcesTests
         Assert.Equal("named", await WhoAnswersAsync(sources, member) ?? await WhoAnswersAsync(sources, member));
     }
 
-    [Fact]
-    public async Task The_size_of_a_store_includes_the_values_that_may_overflow()
+    [Theory]
+    [InlineData("""{"role":"voter","reachable":true,"apiAddr":"","storeBytes":5,"overflowBytes":70}""")]
+    [InlineData("""{"role":"voter","reachable":true,"apiAddr":"","storeBytes":75,"overflowBytes":70,"dataBytes":75}""")]
+    public async Task The_size_of_a_store_includes_its_data_on_disk_once(string member)
     {
-        const string Member = """{"role":"voter","reachable":true,"apiAddr":"","storeBytes":5,"overflowBytes":70}""";
-        using CannedMember named = new("named") { Members = Member };
+        using CannedMember named = new("named") { Members = member };
         using var sources = new BackupSources(named.At, null);
         await sources.FindAsync(Cancel);
 

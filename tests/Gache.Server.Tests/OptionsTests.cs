@@ -31,9 +31,19 @@ public sealed class OptionsTests
 
         Assert.Null(options.Defaults.Evict);
         Assert.Equal(
-            ["--redis-mode", "--routing", "--redis-flush", "--redis-reads", "--count-downtime", "--overflow"],
+            ["--redis-mode", "--routing", "--redis-flush", "--redis-reads", "--count-downtime", "--overflow", "--max-data"],
             options.Taken.Select(option => option.Name));
     }
+
+    [Theory]
+    [InlineData("all", "--overflow")]
+    [InlineData("all", "--overflow", "--max-memory", "1GiB")]
+    [InlineData("all", "-p", "8001", "--overflow=Yes")]
+    [InlineData(null, "--overflow", "off")]
+    [InlineData(null, "--overflow=none")]
+    [InlineData("db0/bull:*,db2/*", "--overflow", "bull:", "--overflow", "db2")]
+    public void Overflow_is_a_switch_that_still_takes_a_list(string? keys, params string[] args) =>
+        Assert.Equal(keys == "all" ? Gache.Store.Eviction.CacheKeys.All.ToString() : keys, Read(args).Defaults.Overflow?.ToString());
 
     [Theory]
     [InlineData("--count-downtime=false")]
@@ -200,7 +210,7 @@ public sealed class OptionsTests
             ["api-certificate-key"] = "tls.key", ["api-ca"] = "ca.crt", ["client-certificates"] = "Optional",
             ["client-certificate-user"] = "true", ["bootstrap"] = "Manual",
             ["voters"] = "5", ["priority"] = "0", ["redis-reads"] = "Follower-Lease", ["count-downtime"] = "on", ["profile"] = "none",
-            ["overflow"] = "bull:,db2",
+            ["overflow"] = "bull:,db2", ["max-data"] = "20GiB",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to", "temporary"]; // they do not go with the others

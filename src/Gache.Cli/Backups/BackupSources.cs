@@ -48,7 +48,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <summary>The cluster's id; empty if no node has answered yet.</summary>
     public string Cluster { get; private set; } = "";
 
-    /// <summary>The size of the largest store in the cluster, with the values of <c>--overflow</c>, in bytes.</summary>
+    /// <summary>The size of the largest store in the cluster, with its data on disk, in bytes.</summary>
     public long LargestStoreBytes { get; private set; }
 
     /// <summary>The last thing that went wrong, in words.</summary>
@@ -335,7 +335,9 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         string[] members = [.. AddressesOf("voter", "leader").OrderBy(address => address == leader)];
         foreach (JsonElement member in shard.GetProperty("members").EnumerateArray())
         {
-            LargestStoreBytes = Math.Max(LargestStoreBytes, BytesOf(member, "storeBytes") + BytesOf(member, "overflowBytes"));
+            // Version 0.8.0 has no dataBytes, and its overflowBytes are no part of its storeBytes.
+            long sumBytes = BytesOf(member, "storeBytes") + BytesOf(member, "overflowBytes");
+            LargestStoreBytes = Math.Max(LargestStoreBytes, BytesOf(member, "dataBytes") is > 0 and var bytes ? bytes : sumBytes);
         }
 
         return new BackupSource(shard.GetProperty("shard").GetString()!, leader, members, slots ?? new SlotSet())

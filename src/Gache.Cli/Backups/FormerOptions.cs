@@ -12,13 +12,14 @@ internal static class FormerOptions
     public static IEnumerable<string> Describe(ClusterSettings settings)
     {
         SettingValues values = ClusterOption.Take(new SettingValues(), ClusterOption.All, settings).With(settings);
+        if (values.MaxDataBytes == 0) values = values with { MaxDataBytes = null, Overflow = CacheKeys.All }; // only the disks bound it
         List<string> options = [];
         if (settings.ValueOf(SettingId.MaxStoreBytes) is > 0 and var bytes)
             options.Add(FormattableString.Invariant($"--max-memory {bytes}"));
         foreach (ClusterOption option in ClusterOption.All.Where(option => option.Write(values) != option.Default))
         {
             string value = OptionTexts.PairsOf(option, values).First().Value;
-            bool isSwitch = option == ClusterOption.Flush || option == ClusterOption.Downtime;
+            bool isSwitch = option == ClusterOption.Flush || option == ClusterOption.Downtime || option == ClusterOption.Overflow;
             options.Add(!isSwitch ? $"{option.Name} {Quote(value)}" : option.IsExplicitIn(values) ? $"{option.Name}=false" : option.Name);
         }
 
@@ -28,10 +29,6 @@ internal static class FormerOptions
             : "The old cluster had these options. Before you add --evict, check that the restored keys fit in memory:";
         yield return Printable.Line($"  {string.Join(' ', options)}");
     }
-
-    /// <summary>Returns the option <c>--overflow</c> after a blank; empty if there is no list.</summary>
-    public static string DescribeOverflow(CacheKeys? listed) =>
-        listed is null ? "" : Printable.Line($" {ClusterOption.Overflow.Name} {Quote(listed.ToString())}");
 
     private static string Quote(string value) => value.All(static one => char.IsAsciiLetterOrDigit(one) || one is ':' or ',' or '-')
         ? value

@@ -107,7 +107,7 @@ internal static class RestoreRun
                 + $"To spread the keys, restore again with --shards {formerShards}, or use gache cluster init --from.");
         }
 
-        string options = $"{users.KeyOption}{FormerOptions.DescribeOverflow(restore.FormerOverflow)}";
+        string options = $"{users.KeyOption}{(restore.HadOverflow ? " --overflow" : "")}";
         foreach (string line in Next(folder, shards, options).Concat(FormerOptions.Describe(former)).Concat(users.Notes))
             output.WriteLine(line);
         output.WriteLine("If the old nodes were started with a password or with certificates, add those options again.");

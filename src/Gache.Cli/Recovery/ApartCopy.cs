@@ -50,7 +50,8 @@ internal sealed class ApartCopy(TextWriter output, Func<int, string, int> refuse
 
     private int Copy(OverlayFileSystem files, DataFolder folder, FolderIdentity member, string made)
     {
-        using ShardRecovery data = ShardRecovery.Open(files, folder, member, new LogOptions(), Random.Shared);
+        using ShardRecovery data = ShardRecovery.Open(
+            files, folder, member, new LogOptions(), Random.Shared, ofTool: new(RealFileSystem.Instance, folder.Location));
         data.CopyApart(RealFileSystem.Instance, new DataFolder(RealFileSystem.Instance, made));
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,

@@ -163,7 +163,8 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         int code = Try(() =>
         {
             var files = new OverlayFileSystem(RealFileSystem.Instance); // only the start that carries out the recovery may repair anything
-            using ShardRecovery recovery = ShardRecovery.Open(files, new DataFolder(files, path), new LogOptions(), Random.Shared);
+            using ShardRecovery recovery = ShardRecovery.Open(
+                files, new DataFolder(files, path), new LogOptions(), Random.Shared, ofTool: new(RealFileSystem.Instance, path));
             read = recovery.View;
             return ServerExitCode.Stopped;
         });

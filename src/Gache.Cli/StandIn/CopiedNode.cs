@@ -57,7 +57,9 @@ internal sealed class CopiedNode
         try
         {
             var unchanged = new OverlayFileSystem(RealFileSystem.Instance);
-            using (var state = ShardRecovery.Open(unchanged, new(unchanged, data.Location), who, new LogOptions(), Random.Shared))
+            using (var state = ShardRecovery.Open(
+                unchanged, new(unchanged, data.Location), who, new LogOptions(), Random.Shared,
+                ofTool: new(RealFileSystem.Instance, data.Location)))
             {
                 if (state.View.Configuration.Members.Length > 1) return null; // the other members decide about such a folder
                 if (state.View.Revision < leastRevision) return "the data is older than the dump";

@@ -65,6 +65,7 @@ internal static class DumpLoader
             if (options.Defaults.Evict is { } cache) args.Add($"--evict={cache}");
         }
 
+        if (options.Defaults is { Overflow: not null } or { MaxDataBytes: not null }) args.Add($"--max-data={1L << 50}");
         var start = new ProcessStartInfo(Environment.ProcessPath!, args) { RedirectStandardInput = true, WorkingDirectory = workingFolder };
         foreach (string variable in OptionTable.Rows.SelectMany(static row => row.Variables)) start.Environment.Remove(variable);
         start.Environment.Remove(ServiceNotices.Variable);

@@ -8,7 +8,6 @@ using Gache.Replication.Paging;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
-using Gache.Store.Eviction;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 
@@ -22,8 +21,9 @@ public sealed record RestoredShard(FolderIdentity Who, SlotSet Slots);
 /// <summary>The snapshot of a restored shard, in a file that is sent to a waiting node.</summary>
 /// <param name="Index">The log index at which the shard begins.</param>
 /// <param name="Keys">The number of keys.</param>
-/// <param name="StoreBytes">The memory that the data takes at the node, in bytes.</param>
-public sealed record RestoredSnapshot(ulong Index, long Keys, long StoreBytes);
+/// <param name="StoreBytes">The size that counts against the limit of the data, in bytes.</param>
+/// <param name="PinnedBytes">The memory that cannot go to disk, in bytes.</param>
+public sealed record RestoredSnapshot(ulong Index, long Keys, long StoreBytes, long PinnedBytes);
 
 /// <summary>Makes a new cluster from a backup: a data folder for each shard, whose node is the shard's only member.</summary>
 /// <remarks>
@@ -75,8 +75,8 @@ public sealed class ClusterRestore
     /// <summary>The place for large values; null to hold them in memory.</summary>
     public ScratchSpace? Scratch { get; init; }
 
-    /// <summary>The list of <c>--overflow</c> in the backup; null for none. It is known once a shard is loaded.</summary>
-    public CacheKeys? FormerOverflow { get; private set; }
+    /// <summary>True if the backup has <c>--overflow</c>. That is known once a shard is loaded.</summary>
+    public bool HadOverflow { get; private set; }
 
     /// <summary>The keys of the whole backup whose time is over. They are known once a shard is loaded.</summary>
     public OverdueKeys? Overdue { get; private set; }
@@ -121,20 +121,19 @@ public sealed class ClusterRestore
     /// <summary>Reads a whole backup, and then writes the snapshot of one shard for <see cref="RestoreTarget"/>.</summary>
     /// <param name="backup">The backup, of which only the head was read.</param>
     /// <param name="shard">The shard.</param>
-    /// <param name="overflow">The <c>--overflow</c> of the shard's nodes; null for none.</param>
     /// <param name="file">An empty file. It stays open.</param>
     /// <param name="read">Called after each part with the number of bytes that were read.</param>
     /// <param name="cancel">Stops while nothing is written yet.</param>
     /// <exception cref="BackupDamagedException">The backup is damaged, cut off, or lacks slots.</exception>
     /// <exception cref="FileFailedException">The disk failed or is full.</exception>
     public async Task<RestoredSnapshot> WriteSnapshotAsync(
-        BackupReader backup, RestoredShard shard, CacheKeys? overflow, IFile file, Action<long> read, CancellationToken cancel)
+        BackupReader backup, RestoredShard shard, IFile file, Action<long> read, CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(shard);
         using var store = new KeyValueStore();
         await LoadAsync(backup, [shard], [store], read, cancel).ConfigureAwait(false);
         MemberSeed.WriteSnapshot(file, shard.Who.Shard, MetaOf(shard.Who.Node, store.AppliedIndex), store);
-        return new RestoredSnapshot(store.AppliedIndex, store.UserKeyCount, overflow is null ? store.Bytes : store.PinnedBytes);
+        return new RestoredSnapshot(store.AppliedIndex, store.UserKeyCount, store.UsedBytes, store.PinnedBytes);
     }
 
     /// <summary>Returns the metadata of a restored shard's snapshot. Its only member announces its addresses when it runs.</summary>
@@ -163,7 +162,7 @@ public sealed class ClusterRestore
         backup.CheckThatAllIsThere();
         byte[] defaults = (ShardSettings.None with { Cluster = ClusterSettings.OfDefaults(KeptDefaults.None) }).EncodeCommand();
         foreach (KeyValueStore store in stores) Do(store, defaults);
-        FormerOverflow = ClusterOption.OverflowIn(stores[0].Settings.Cluster);
+        HadOverflow = stores[0].Overflow is not null;
         Overdue ??= overdue;
         int keeper = Array.FindIndex(loaders, static loader => loader.Access is not null);
         if (keeper < 0) return null;

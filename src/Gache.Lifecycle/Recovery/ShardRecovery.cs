@@ -6,6 +6,7 @@ using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
 using Gache.Replication;
+using Gache.Replication.Paging;
 using Gache.Replication.Apply;
 using Gache.Replication.Node.Recovery;
 using Gache.Store;
@@ -69,7 +70,8 @@ public sealed class ShardRecovery : IDisposable
     /// Data that had been synced is missing. <see cref="ReplicaStart.Open"/> lists the other exceptions.
     /// </exception>
     public static ShardRecovery Open(
-        IFileSystem files, DataFolder folder, LogOptions logOptions, Random random, ReplicaOptions? replica = null)
+        IFileSystem files, DataFolder folder, LogOptions logOptions, Random random, ReplicaOptions? replica = null,
+        ScratchSpace? ofTool = null)
     {
         ArgumentNullException.ThrowIfNull(folder);
         if (folder.ReadIdentity() is not { } who)
@@ -77,7 +79,7 @@ public sealed class ShardRecovery : IDisposable
         // A recovery or a join had finished, but had not removed its file yet. With that file, the new identity would not count between two
         // writes.
         if (folder.ReadRecovering()?.Node == who.Node || folder.ReadJoining() is not null) folder.WriteIdentity(who);
-        return Open(files, folder, who, logOptions, random, replica);
+        return Open(files, folder, who, logOptions, random, replica, ofTool);
     }
 
     /// <summary>
@@ -108,12 +110,13 @@ public sealed class ShardRecovery : IDisposable
     /// Data that had been synced is missing. <see cref="ReplicaStart.Open"/> lists the other exceptions.
     /// </exception>
     public static ShardRecovery Open(
-        IFileSystem files, DataFolder folder, FolderIdentity who, LogOptions logOptions, Random random, ReplicaOptions? replica = null)
+        IFileSystem files, DataFolder folder, FolderIdentity who, LogOptions logOptions, Random random, ReplicaOptions? replica = null,
+        ScratchSpace? ofTool = null)
     {
         ArgumentNullException.ThrowIfNull(folder);
         ArgumentNullException.ThrowIfNull(who);
         if (!folder.HasLog(who.Node)) throw new LogDamagedException(folder.LogOf(who.Node), 0, "the log is missing");
-        ReplicaStart start = ReplicaStart.Open(files, folder, who, logOptions, new RaftOptions(), random, replica);
+        ReplicaStart start = ReplicaStart.Open(files, folder, who, logOptions, new RaftOptions(), random, replica, ofTool: ofTool);
         try
         {
             if (start.Core.Configuration.Find(who.Node) is null)

@@ -95,7 +95,7 @@ internal static class RedisErrors
     public static RespError Of(Declined refused) =>
         ReferenceEquals(refused.Cause, NoReplyMemory) ? TooManyValues
         : refused.Cause is { Code: RefusalCode.Busy } ? new(ErrorKind.Unavailable, $"TRYAGAIN {refused.Detail}") // not this node's fault
-        : refused.Cause is { Cause: LimitCause.Backlog or LimitCause.Indexes or LimitCause.Quota }
+        : refused.Cause is { Cause: LimitCause.Backlog or LimitCause.Indexes or LimitCause.Quota or LimitCause.Data }
             ? RespError.FromString($"{OutOfMemory} {refused.Detail}")
         : Of(refused.Problem, refused.Detail);
 

@@ -225,17 +225,17 @@ internal sealed record NodeFill(ulong Keys, ulong StoreBytes)
     /// <summary>True if the node's shard has an unfinished import. Only the node itself knows that.</summary>
     public bool IsImporting { get; init; }
 
-    /// <summary>See <see cref="PagingStatus.OverflowBytes"/>. Only the node itself knows them.</summary>
-    public long OverflowBytes { get; init; }
+    /// <summary>See <see cref="ReplicaStatus.DataBytes"/>. Only the node itself knows them.</summary>
+    public long DataBytes { get; init; }
 
-    /// <summary>See <see cref="PagingStatus.ColdBytes"/>. Only the node itself knows them.</summary>
-    public long ColdBytes { get; init; }
+    /// <summary>The figures of its data on disk. Only the node itself knows them.</summary>
+    public PagingStatus Paging { get; init; }
 
     /// <summary>Returns the figures of this node.</summary>
     public static NodeFill Of(ReplicaStatus status, string version) => new((ulong)status.KeyCount, (ulong)status.StoreBytes)
     {
         MaxStoreBytes = (ulong)status.MaxStoreBytes, FreeDiskBytes = status.FreeDiskBytes, Version = version,
-        EarliestDate = status.EarliestDate, OverflowBytes = status.Paging.OverflowBytes, ColdBytes = status.Paging.ColdBytes,
+        EarliestDate = status.EarliestDate, DataBytes = status.DataBytes, Paging = status.Paging,
         IsLate = status.IsLoading || status.AppliedIndex < status.ShardCommitIndexSecondAgo,
         IsImporting = status.Has(AlarmCode.ImportUnfinished),
     };

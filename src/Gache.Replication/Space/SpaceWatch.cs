@@ -190,7 +190,10 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
                 + "Reads and deletes still work. Delete keys, or raise --max-data"
             : $"writes are refused, because the memory limit of {MemoryBoundBytes} bytes is reached. "
                 + $"The store uses {Data.UsedBytes} bytes, and its change history needs at least {LeastHistoryBytes} bytes. "
-                + "Reads and deletes still work. Delete keys, or raise --max-memory");
+                + "Reads and deletes still work. Delete keys, or raise --max-memory")
+    {
+        Cause = Data.SeparateBytes is null ? LimitCause.Other : LimitCause.Data,
+    };
 
     /// <summary>Returns the refusal for a write that is too large for the limits, although they may not be reached.</summary>
     public Refusal DescribeExcess() =>

@@ -172,10 +172,21 @@ internal sealed class NodeMetrics
     {
         Gauge("gache.store.keys", "keys", status => status.KeyCount);
         meter.CreateObservableGauge("gache.store.database_keys", KeysByDatabase, null, "keys by database");
-        Gauge("gache.store.size", "memory used by the stored data", status => status.StoreBytes, "By");
-        Gauge("gache.store.limit", "current memory limit for the stored data", status => status.MaxStoreBytes, "By");
-        Gauge("gache.store.overflow_size", "large values of the keys in --overflow", status => status.Paging.OverflowBytes, "By");
-        Gauge("gache.store.cold_size", "values that are only on disk", status => status.Paging.ColdBytes, "By");
+        Gauge("gache.store.size", "size of the stored data", status => status.StoreBytes, "By");
+        Gauge("gache.store.limit", "current limit for the stored data", status => status.MaxStoreBytes, "By");
+        Gauge("gache.store.overflow_size", "data that may be on disk", status => status.Paging.OverflowBytes, "By");
+        Gauge("gache.store.cold_size", "data that is only on disk", status => status.Paging.ColdBytes, "By");
+        Gauge("gache.store.resident_size", "memory used by the stored data", status => status.Paging.ResidentBytes, "By");
+        Gauge("gache.store.pinned_size", "memory that cannot go to disk", status => status.Paging.PinnedBytes, "By");
+        Gauge("gache.store.memory_limit", "memory for the stored data", status => status.MaxMemoryBytes, "By");
+        Gauge("gache.store.scratch_size", "files of the data on disk", status => status.Paging.FileBytes, "By");
+        meter.CreateObservableCounter(
+            "gache.store.disk_reads", () => Measure(ready => ready.Status.Paging.DiskReads), null, "reads of data on disk");
+        meter.CreateObservableCounter(
+            "gache.store.disk_waits", () => Measure(ready => ready.Status.Paging.DiskWaits), null, "commands that waited for such a read");
+        meter.CreateObservableGauge(
+            "gache.store.hit_percent", () => Measure(ready => (long)(100 * ready.Status.Paging.HitRatio)), null,
+            "share of the recent commands that did not wait for the disk");
         Gauge("gache.store.index_size", "memory used by search indexes", status => status.IndexBytes, "By");
         Gauge("gache.store.index_limit", "current memory limit for search indexes", status => status.MaxIndexBytes, "By");
         Gauge("gache.store.idempotency_answers", "idempotency records, kept for writes "

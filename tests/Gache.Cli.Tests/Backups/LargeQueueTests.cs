@@ -11,7 +11,6 @@ using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
-using Gache.Store.Eviction;
 using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -92,8 +91,8 @@ public sealed class LargeQueueTests : IDisposable
     [Fact]
     public async Task A_restore_writes_the_same_snapshot_from_a_scratch_file_as_from_memory()
     {
-        (_, byte[] expected, _) = await RestoreAsync(scratch: null, overflow: "none");
-        (_, byte[] snapshot, long scratchBytes) = await RestoreAsync(Scratch, overflow: "none");
+        (_, byte[] expected, _) = await RestoreAsync(scratch: null);
+        (_, byte[] snapshot, long scratchBytes) = await RestoreAsync(Scratch);
 
         Assert.Equal(new PagerSizes().LeastFileBytes, scratchBytes);
         Assert.True(expected.AsSpan().SequenceEqual(snapshot));
@@ -103,23 +102,21 @@ public sealed class LargeQueueTests : IDisposable
     [Fact]
     public async Task A_restore_goes_on_in_memory_if_the_disk_is_short_or_fails()
     {
-        (_, byte[] expected, _) = await RestoreAsync(scratch: null, overflow: "none");
+        (_, byte[] expected, _) = await RestoreAsync(scratch: null);
         foreach (ScratchSpace scratch in new[] { Scratch with { ResultBytes = 1L << 60 }, Scratch with { Folder = $"{folder}/missing" } })
         {
-            (_, byte[] snapshot, long scratchBytes) = await RestoreAsync(scratch, overflow: "none");
+            (_, byte[] snapshot, long scratchBytes) = await RestoreAsync(scratch);
             Assert.Equal((true, 0), (expected.AsSpan().SequenceEqual(snapshot), scratchBytes));
         }
     }
 
-    [Theory]
-    [InlineData("none", AllBytes)]
-    [InlineData("other:", 0)]
-    [InlineData("q:", 0)]
-    public async Task A_node_needs_no_memory_for_the_data_that_may_overflow(string overflow, long valueBytes)
+    [Fact]
+    public async Task A_restore_tells_the_size_of_the_data_and_of_the_part_that_needs_memory()
     {
         using var empty = new KeyValueStore();
-        (RestoredSnapshot restored, _, _) = await RestoreAsync(Scratch, overflow);
-        Assert.InRange(restored.StoreBytes - empty.Bytes, valueBytes, valueBytes + MemoryBytes);
+        (RestoredSnapshot restored, _, _) = await RestoreAsync(Scratch);
+        Assert.InRange(restored.StoreBytes - empty.Bytes, AllBytes, AllBytes + MemoryBytes);
+        Assert.InRange(restored.PinnedBytes - empty.Bytes, 0, MemoryBytes);
     }
 
     private static byte[] JobOf(int number) => Encoding.ASCII.GetBytes(number.ToString($"D{JobBytes}", CultureInfo.InvariantCulture));
@@ -154,14 +151,13 @@ public sealed class LargeQueueTests : IDisposable
         return writer.Pending.ToArray();
     }
 
-    private async Task<(RestoredSnapshot, byte[] File, long ScratchBytes)> RestoreAsync(ScratchSpace? scratch, string overflow)
+    private async Task<(RestoredSnapshot, byte[] File, long ScratchBytes)> RestoreAsync(ScratchSpace? scratch)
     {
         var restore = new ClusterRestore(shards: 1, DateTimeOffset.UnixEpoch, new Random(1)) { Scratch = scratch };
         string path = Path.Combine(folder, Path.GetRandomFileName());
         using IFile file = RealFileSystem.Instance.Create(path, 0);
         long scratchBytes = 0;
-        RestoredSnapshot snapshot = await restore.WriteSnapshotAsync(
-            await OpenAsync(), restore.Shards[0], CacheKeys.ParseOverflow(overflow, out _), file, Measure, Cancel);
+        RestoredSnapshot snapshot = await restore.WriteSnapshotAsync(await OpenAsync(), restore.Shards[0], file, Measure, Cancel);
         return (snapshot, await File.ReadAllBytesAsync(path, Cancel), scratchBytes);
 
         void Measure(long readBytes) => scratchBytes = readBytes > AllBytes ? ScratchBytes() : 0;

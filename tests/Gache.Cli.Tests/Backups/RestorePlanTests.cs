@@ -1,7 +1,6 @@
 using Gache.Archive;
 using Gache.Cli.Backups.Restores;
 using Gache.Cli.Operate.Api;
-using Gache.Store.Eviction;
 using Gache.Store.Slots;
 using Xunit;
 
@@ -64,17 +63,22 @@ public sealed class RestorePlanTests
         Assert.True(reason is null ? why is null : why!.Contains(reason, StringComparison.Ordinal), why);
     }
 
-    [Fact]
-    public void The_list_of_overflow_counts_only_if_all_voters_have_it()
+    [Theory]
+    [InlineData(null, null, 0, "add --overflow")]
+    [InlineData("db0/bull:*", null, 0, null)]
+    [InlineData(null, 5_000L, 0, null)]
+    [InlineData("db0/bull:*", 500L, 0, "Raise --max-data")]
+    [InlineData("db0/bull:*", null, 45, "Raise --max-memory")]
+    public void Data_beyond_the_memory_needs_an_option_at_each_voter(string? overflow, long? maxData, long pinnedBytes, string? advice)
     {
-        CacheKeys listed = CacheKeys.ParseOverflow("bull:", out _)!;
-        RestoreJson first = First with { Overflow = listed.ToString(), MaxStoreBytes = 50 };
-        WaitingShard same = Assert.Single(Of(first, Second with { Overflow = first.Overflow }).ListShards());
-        WaitingShard mixed = Assert.Single(Of(first, Second).ListShards());
+        RestoreJson first = First with { Overflow = "db0/*", MaxStoreBytes = 50, FreeDiskBytes = 2_000 };
+        RestoreJson second = Second with { Overflow = overflow, MaxDataBytes = maxData, MaxStoreBytes = 50, FreeDiskBytes = 2_000 };
+        WaitingShard shard = Assert.Single(Of(first, second).ListShards());
 
-        Assert.Equal((listed.ToString(), null), (same.Overflow?.ToString(), mixed.Overflow));
-        Assert.EndsWith("Raise --max-memory", same.WhyTooSmall(50, 10, listed), StringComparison.Ordinal);
-        Assert.EndsWith("start all nodes with --overflow 'db0/bull:*'", mixed.WhyTooSmall(50, 10, listed), StringComparison.Ordinal);
+        string? why = shard.WhyTooSmall(storeBytes: 500, snapshotBytes: 500, pinnedBytes);
+
+        Assert.True(advice is null ? why is null : why!.EndsWith(advice, StringComparison.Ordinal), why);
+        if (advice is null) Assert.Contains("on each disk", shard.WhyTooSmall(500, 800), StringComparison.Ordinal);
     }
 
     [Fact]

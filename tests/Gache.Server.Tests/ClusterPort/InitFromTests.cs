@@ -197,7 +197,7 @@ public sealed class InitFromTests : IAsyncDisposable
         using JsonDocument fields = JsonDocument.Parse(report);
         Assert.Equal(
             RestoreForms.OfReport.Select(static field => field.Name)
-                .Except(["overflow", "clusterSlot", "cluster", "obstacle", "attempt", "source", "backup", "downtime"]),
+                .Except(["overflow", "maxDataBytes", "clusterSlot", "cluster", "obstacle", "attempt", "source", "backup", "downtime"]),
             fields.RootElement.EnumerateObject().Select(static field => field.Name));
 
         WriteBackup(["0-16383"]);

@@ -55,7 +55,11 @@ public sealed class DocumentedRequestsTests
 
     /// <summary>The fields that need a backlog on disk. <c>OverflowTests</c> checks them.</summary>
     private static readonly string[] FieldsOfBacklogs =
-        ["GET /cluster 200[].members[].overflowBytes", "GET /cluster 200[].members[].coldBytes", "GET /top 200.coldBytes"];
+    [
+        "GET /cluster 200[].members[].overflowBytes", "GET /cluster 200[].members[].coldBytes", "GET /top 200.coldBytes",
+        "GET /cluster 200[].members[].dataBytes", "GET /cluster 200[].members[].residentBytes", "GET /cluster 200[].members[].hitPercent",
+        "GET /cluster 200[].members[].diskWaits",
+    ];
 
     /// <summary>The fields that need ACL rules, or users without the key. <c>AclClusterTests</c> has those, and signs them.</summary>
     private static readonly string[] FieldsOfRules =

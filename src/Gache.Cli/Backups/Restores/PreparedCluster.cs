@@ -42,9 +42,8 @@ internal sealed class PreparedCluster(ClusterRestore restore) : IDisposable
             BackupReader reader = await BackupReader.OpenAsync(backup, stop).ConfigureAwait(false);
             IFile file = CreateFile();
             string which = $"for shard {shards.Count + 1} of {targets.Count}";
-            RestoredSnapshot snapshot =
-                await restore.WriteSnapshotAsync(reader, shard, target.Overflow, file, Show, stop).ConfigureAwait(false);
-            if (target.WhyTooSmall(snapshot.StoreBytes, file.Length, restore.FormerOverflow) is { } why) return why;
+            RestoredSnapshot snapshot = await restore.WriteSnapshotAsync(reader, shard, file, Show, stop).ConfigureAwait(false);
+            if (target.WhyTooSmall(snapshot.StoreBytes, file.Length, snapshot.PinnedBytes) is { } why) return why;
             shards.Add(new PreparedShard(target, shard, snapshot, file));
 
             void Show(long bytes) => progress.Tell(() => $"restoring: {BackupProgress.Size(bytes)} read {which}");

@@ -2,7 +2,6 @@ using Gache.Archive;
 using Gache.Cli.Operate.Api;
 using Gache.Primitives;
 using Gache.Store.Commands;
-using Gache.Store.Eviction;
 using Gache.Store.Slots;
 
 namespace Gache.Cli.Backups.Restores;
@@ -16,32 +15,31 @@ internal sealed record WaitingShard(string Address, SlotSet Slots, IReadOnlyList
     /// <summary>The addresses at which the tool has reached <see cref="Nodes"/>.</summary>
     public required IReadOnlyList<string> Addresses { get; init; }
 
-    /// <summary>The list of <c>--overflow</c>, if all nodes that may vote have the same one; else null.</summary>
-    public CacheKeys? Overflow =>
-        Nodes.Where(static node => !node.Spare).Select(static node => node.Overflow).Distinct().ToArray() is [{ } list]
-            ? CacheKeys.Parse(list.Split(','), out _)
-            : null;
-
     /// <summary>Returns why a node cannot hold the shard's data; null if all can.</summary>
-    /// <param name="storeBytes">The memory that the data takes.</param>
+    /// <param name="storeBytes">The size of the data.</param>
     /// <param name="snapshotBytes">The length of its snapshot.</param>
-    /// <param name="formerOverflow">The list of <c>--overflow</c> in the backup; null for none.</param>
-    public string? WhyTooSmall(long storeBytes, long snapshotBytes, CacheKeys? formerOverflow = null)
+    /// <param name="pinnedBytes">The memory that cannot go to disk.</param>
+    public string? WhyTooSmall(long storeBytes, long snapshotBytes, long pinnedBytes = 0)
     {
-        long diskBytes = 2 * snapshotBytes; // a node takes no writes without space for its next snapshot
-        RestoreJson[] voters = [.. Nodes.Where(static node => !node.Spare)];
-        if (Array.Find(voters, node => node.MaxStoreBytes <= storeBytes) is { } small)
+        foreach (RestoreJson node in Nodes.Where(static node => !node.Spare))
         {
-            bool lacksList = formerOverflow is not null && formerOverflow.ToString() != Overflow?.ToString();
-            return $"the shard of {Address} needs {ByteSize.Describe(storeBytes)} of memory for its keys, "
-                + $"but {small.Api} has only {ByteSize.Describe(small.MaxStoreBytes)}. Raise --max-memory"
-                + (lacksList ? $", or start all nodes with{FormerOptions.DescribeOverflow(formerOverflow)}" : "");
+            // A node takes no writes without space for its next snapshot. Data beyond its memory also needs scratch files.
+            long diskBytes = (2 * snapshotBytes) + (Math.Max(0, storeBytes - node.MaxStoreBytes) / 4 * 5);
+            bool isSeparate = node.MaxDataBytes is not null || node.Overflow is not null;
+            if (!isSeparate && node.MaxStoreBytes <= storeBytes)
+                return Lacks(storeBytes, "of memory for its keys", node.MaxStoreBytes, ". Raise --max-memory, or add --overflow");
+            if (node.MaxDataBytes is > 0 and var most && most <= storeBytes) return Lacks(storeBytes, "for its keys", most, ". Raise --max-data");
+            if (node.MaxStoreBytes <= Math.Min(storeBytes, pinnedBytes / 3 * 4))
+                return Lacks(pinnedBytes / 3 * 4, "of memory", node.MaxStoreBytes, ". Raise --max-memory");
+            if (node.FreeDiskBytes < diskBytes)
+                return Lacks(diskBytes, "on each disk", node.FreeDiskBytes, " free beyond its reserved space. Give that node a larger disk");
+
+            string Lacks(long neededBytes, string kind, long presentBytes, string ending) =>
+                $"the shard of {Address} needs {ByteSize.Describe(neededBytes)} {kind}, "
+                + $"but {node.Api} has only {ByteSize.Describe(presentBytes)}{ending}";
         }
 
-        return Array.Find(voters, node => node.FreeDiskBytes < diskBytes) is { } full
-            ? $"the shard of {Address} needs {ByteSize.Describe(diskBytes)} on each disk, but {full.Api} has only "
-                + $"{ByteSize.Describe(full.FreeDiskBytes)} free beyond its reserved space. Give that node a larger disk"
-            : null;
+        return null;
     }
 
     /// <summary>Returns a warning if the shard would refuse its other nodes when it has these slots; else null.</summary>

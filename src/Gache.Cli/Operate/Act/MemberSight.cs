@@ -44,6 +44,10 @@ internal static class MemberSight
         {
             StoreBytes = own.StoreBytes ?? member.StoreBytes,
             MaxStoreBytes = own.MaxStoreBytes,
+            ColdBytes = own.ColdBytes,
+            ResidentBytes = own.ResidentBytes,
+            HitPercent = own.HitPercent,
+            DiskWaits = own.DiskWaits,
             FreeDiskBytes = own.FreeDiskBytes,
             EarliestMoment = own.EarliestMoment,
             Late = own.Late,

@@ -100,6 +100,18 @@ internal sealed record MemberJson
     /// <summary>The limit of that memory in bytes. Only the node itself reports it.</summary>
     public ulong? MaxStoreBytes { get; init; }
 
+    /// <summary>The data that is only on its disk, in bytes. Null without any, or like <see cref="MaxStoreBytes"/>.</summary>
+    public ulong? ColdBytes { get; init; }
+
+    /// <summary>The memory that its data uses, in bytes. Null unless data may be on disk.</summary>
+    public ulong? ResidentBytes { get; init; }
+
+    /// <summary>The share of its recent commands that did not wait for the disk.</summary>
+    public int? HitPercent { get; init; }
+
+    /// <summary>The number of its commands that have waited.</summary>
+    public long? DiskWaits { get; init; }
+
     /// <summary>The free space on the disk of its data folder, in bytes. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
     public ulong? FreeDiskBytes { get; init; }
 
@@ -209,7 +221,7 @@ internal sealed record RestoreJson(
     string? First = null, bool CreatesShard = false, bool CreatesCluster = false, string? Slots = null, bool Spare = false,
     bool Open = false, uint FeatureLevel = 0, long MaxStoreBytes = 0, long FreeDiskBytes = 0, string? Cluster = null,
     string? Obstacle = null, long Attempt = 0, string? Source = null, string? Backup = null, bool Downtime = false,
-    string? ClusterSlot = null, string? Overflow = null);
+    string? ClusterSlot = null, string? Overflow = null, long? MaxDataBytes = null);
 
 /// <summary>The body of <c>POST /cluster/voters</c>.</summary>
 internal sealed record VotersRequest(int Voters, string Shard);

@@ -90,8 +90,8 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
     private string WhyStoreOverflows() =>
         "the slots do not fit: "
         + $"shard {ClusterView.Short(Shard)} would use {Describe(BytesAfter)} of {ByteSize.Describe(Report!.MaxStoreBytes)}. "
-        + $"A shard accepts slots only while it is less than {MaxPercent} % full. Nothing was moved. Raise the shard's --max-memory, "
-        + "delete keys, or move fewer slots to it. To balance memory use, run gache cluster rebalance --by memory";
+        + $"A shard accepts slots only while it is less than {MaxPercent} % full. Nothing was moved. Raise the shard's --max-memory "
+        + "or --max-data, delete keys, or move fewer slots to it. To balance memory use, run gache cluster rebalance --by memory";
 
     private bool Reaches(int percent) => Takes && PercentOf(BytesAfter, Report!) >= percent;
 

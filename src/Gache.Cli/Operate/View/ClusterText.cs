@@ -50,6 +50,9 @@ internal static class ClusterText
                 bool fits = row.Length + 2 + note.Length <= Columns;
                 yield return Printable.Line((fits ? $"{row}  {note}" : row).TrimEnd());
                 if (!fits && note.Length > 0) yield return Printable.Line($"      {note}");
+                if (member is not { ColdBytes: { } cold, ResidentBytes: { } resident }) continue;
+                yield return $"      {Size(resident)} in memory, {Size(cold)} only on disk, "
+                    + Invariant($"{member.HitPercent}% hits, {member.DiskWaits} waits for the disk");
             }
 
             if (WordsOfLostMajority(shard) is { } lost) yield return $"      {lost}";

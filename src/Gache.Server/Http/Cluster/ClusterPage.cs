@@ -168,8 +168,16 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access, Li
         json.WriteNumber("keys", fill.Keys);
         json.WriteNumber("storeBytes", fill.StoreBytes);
         if (fill.MaxStoreBytes is { } max) json.WriteNumber("maxStoreBytes", max);
-        if (fill.OverflowBytes > 0) json.WriteNumber("overflowBytes", fill.OverflowBytes);
-        if (fill.ColdBytes > 0) json.WriteNumber("coldBytes", fill.ColdBytes);
+        if (fill.Paging.OverflowBytes > 0)
+        {
+            json.WriteNumber("overflowBytes", fill.Paging.OverflowBytes);
+            json.WriteNumber("dataBytes", fill.DataBytes);
+            json.WriteNumber("residentBytes", fill.Paging.ResidentBytes);
+            json.WriteNumber("hitPercent", (int)(100 * fill.Paging.HitRatio));
+            json.WriteNumber("diskWaits", fill.Paging.DiskWaits);
+        }
+
+        if (fill.Paging.ColdBytes > 0) json.WriteNumber("coldBytes", fill.Paging.ColdBytes);
         if (fill.FreeDiskBytes is { } free) json.WriteNumber("freeDiskBytes", free);
         if (fill.EarliestDate != 0) json.WriteString("earliestMoment", PastMoment.NameDate(fill.EarliestDate));
         if (fill.IsLate is { } late) json.WriteBoolean("late", late);

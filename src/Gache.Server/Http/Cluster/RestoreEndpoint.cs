@@ -166,8 +166,9 @@ internal sealed class RestoreEndpoint(ApiSettings settings)
             json.WriteBoolean("spare", options.IsSpare);
             json.WriteBoolean("open", settings is { Passwords: null, Access: null or { IsOpenAtFirst: true } });
             json.WriteNumber("featureLevel", options.KnownLevel);
-            json.WriteNumber("maxStoreBytes", node.Status.MaxStoreBytes);
+            json.WriteNumber("maxStoreBytes", node.Status.MaxMemoryBytes);
             if (options.Replica.Settings?.Values.Overflow is { } listed) json.WriteString("overflow", listed.ToString());
+            if (options.Replica.Settings?.Values.MaxDataBytes is { } dataBytes) json.WriteNumber("maxDataBytes", dataBytes);
             json.WriteNumber("freeDiskBytes", freeDiskBytes);
             if (target.Cluster is { IsNone: false } cluster) json.WriteString("cluster", cluster.ToString());
             if (target.Obstacle is { } obstacle) json.WriteString("obstacle", obstacle);
