@@ -66,9 +66,9 @@ internal sealed class Room : IDisposable
     }
 
     /// <summary>Returns a room whose voters have other options.</summary>
-    public static Room With(int voters, ReplicaOptions options)
+    public static Room With(int voters, ReplicaOptions options, uint level = FeatureLevels.Latest)
     {
-        Room room = OfVoters(voters);
+        Room room = OfVoters(voters, level: level);
         foreach (Seat seat in room.Seats.ToList())
         {
             seat.Options = options;
