@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The workers stop, the backlog passes the memory, logins go on, and the workers catch up. It needs only Python's standard library.
 
-    gache --max-memory 32MiB --overflow queue:
+    gache --max-memory 32MiB --overflow
     python3 backlog.py
 
 GACHE names the node. GACHE_PASSWORD is its password. Without --overflow, the node soon refuses the jobs.

@@ -42,7 +42,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         string circumstances = bench.Circumstances(options).Split(';')[0];
         GacheNodes[] shards =
         [
-            await StartAsync("small-overflow", ["--max-memory", "64MiB", "--overflow", "bull:"]).ConfigureAwait(false),
+            await StartAsync("small-overflow", ["--max-memory", "64MiB", "--overflow"]).ConfigureAwait(false),
             await StartAsync("small-memory", ["--max-memory", "1GiB"]).ConfigureAwait(false),
         ];
         List<Work>[] fills = [[], []], drains = [[], []];
@@ -112,7 +112,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
     private async Task<(Work Fill, Work Drain)> RunWithOverflowAsync(int jobs, string[] limit)
     {
         long began = Stopwatch.GetTimestamp();
-        GacheNodes nodes = await StartAsync("overflow", [.. limit, "--overflow", "bull:"]).ConfigureAwait(false);
+        GacheNodes nodes = await StartAsync("overflow", [.. limit, "--overflow"]).ConfigureAwait(false);
         Work fill = await WorkAsync(nodes, jobs, "fill").ConfigureAwait(false);
         AddNeeds("a node during the fill", began, nodes.Processes);
 
@@ -158,7 +158,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
 
         (long began, string address) = (Stopwatch.GetTimestamp(), bench.FreeAddress());
         MeasuredServer node = bench.Start(
-            "restored", program, ["--raft-dir", restored, "-p", address.Split(':')[1], "--overflow", "bull:", .. limit]);
+            "restored", program, ["--raft-dir", restored, "-p", address.Split(':')[1], "--overflow", .. limit]);
         watch.Add(node, restored);
         await bench.AnswersAsync(node, $"http://{address}/readyz", stop).ConfigureAwait(false);
         await CheckAsync(address, jobs).ConfigureAwait(false);

@@ -45,7 +45,7 @@ internal sealed class DataLimit(StepState state)
     public long BytesAt(long memoryBytes) => SeparateBytes ?? memoryBytes;
 
     /// <summary>Returns true if the options let the data grow beyond the memory.</summary>
-    public bool MayExceed(long memoryBytes) => IsPaged ? SeparateBytes > memoryBytes : Overflow is not null;
+    public bool MayExceed(long memoryBytes) => IsPaged ? SeparateBytes == OnlyDisk || SeparateBytes > memoryBytes : Overflow is not null;
 
     /// <summary>Returns the reserve above the limit of the data, in bytes. Memory has only a sixteenth, so a quarter needs a disk.</summary>
     public long ReserveAt(long memoryBytes) =>

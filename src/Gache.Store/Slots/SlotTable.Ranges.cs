@@ -96,7 +96,9 @@ internal sealed unsafe partial class SlotTable
         else AddChecksum(tree, ChecksumOf(leaf, first, count) * (UInt128)sign);
 
         BlockRecord last = records[first + count - 1];
-        slotBytes[(uint)tree % Slot.Count] += sign * (last.Address + last.Length - records[first].Address + (count * Block.IndexBytes));
+        long bytes = sign * (last.Address + last.Length - records[first].Address + (count * Block.IndexBytes));
+        slotBytes[(uint)tree % Slot.Count] += bytes;
+        RecordBytes += bytes;
         Count(tree, last.Key, sign * count);
         if (!IsCaptured) Version += count; // as BeforeChange does
     }

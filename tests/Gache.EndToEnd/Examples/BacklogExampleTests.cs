@@ -6,7 +6,7 @@ namespace Gache.EndToEnd.Examples;
 public sealed class BacklogExampleTests
 {
     [Theory]
-    [InlineData("queue:", 0, "jobs came once, in order.")]
+    [InlineData("yes", 0, "jobs came once, in order.")]
     [InlineData("none", 1, "OOM")]
     public async Task The_workers_catch_up_only_if_the_queue_may_overflow(string overflow, int exitCode, string ending)
     {

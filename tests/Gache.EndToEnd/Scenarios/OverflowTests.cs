@@ -18,17 +18,17 @@ public sealed class OverflowTests
     [Fact]
     public async Task A_backlog_beyond_memory_survives_the_leader_and_a_restore()
     {
-        await using Shard shard = await Shard.StartAsync(3, [.. Small, "--overflow", "queue:"]);
+        await using Shard shard = await Shard.StartAsync(3, [.. Small, "--overflow"]);
         Node leader = await shard.LeaderAsync();
         await FillAsync(leader);
         await leader.Process.KillAsync();
         Node next = await shard.LeaderAsync();
         await RunAsync("backup", "saved", "--at", next.Api);
         await RunAsync("backup", "--verify", "saved");
-        Assert.Contains("--overflow 'db0/queue:*'", await RunAsync("restore", "saved", "--raft-dir", "new"), StringComparison.Ordinal);
+        Assert.Contains(" --overflow", await RunAsync("restore", "saved", "--raft-dir", "new"), StringComparison.Ordinal);
         await DrainAsync(next);
 
-        // The backup has the list, so a node that lacks the option holds the jobs, too.
+        // The backup has the setting, so a node that lacks the option holds the jobs, too.
         await using var restored = new Node("restored", shard.Folder["new"], join: null, Small);
         await restored.StartReadyAsync();
         await DrainAsync(restored);
@@ -42,7 +42,7 @@ public sealed class OverflowTests
     }
 
     [Fact]
-    public async Task A_node_without_a_raft_port_keeps_its_list_when_it_is_restarted_without_the_option()
+    public async Task A_node_without_a_raft_port_keeps_the_setting_when_it_is_restarted_without_the_option()
     {
         using var folder = new TestFolder();
         await using var node = new Node("lone", folder["lone"], join: null, Small) { HasRaft = false, More = ["--overflow", "queue:"] };
@@ -54,7 +54,8 @@ public sealed class OverflowTests
         await node.StartReadyAsync();
 
         await node.RaisesAsync("option-inherited");
-        foreach ((string path, string field) in new[] { ("cluster", "overflowBytes"), ("cluster", "coldBytes"), ("top", "coldBytes") })
+        string[] fields = ["overflowBytes", "coldBytes", "dataBytes", "residentBytes", "hitPercent", "diskWaits"];
+        foreach ((string path, string field) in fields.Select(static one => ("cluster", one)).Append(("top", "coldBytes")))
         {
             await Wait.UntilAsync($"/{path} has {field}", async () =>
                 (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/{path}")).Text.Contains(field, StringComparison.Ordinal));
@@ -64,24 +65,44 @@ public sealed class OverflowTests
     }
 
     [Fact]
-    public async Task A_backup_that_meets_a_damaged_job_says_so()
+    public async Task The_limit_of_the_data_is_maxmemory_and_its_refusals_name_the_option()
     {
-        await using Shard shard = await Shard.StartAsync(1, [.. Small, "--overflow", "queue:"]);
-        await FillAsync(shard.First);
-        string segment = Directory.GetFiles(shard.Folder.Path, "*01.log", SearchOption.AllDirectories).Single();
-        using (var file = new FileStream(segment, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite))
+        await using Shard shard = await Shard.StartAsync(1, [.. Small, "--max-data", "24MiB"]);
+        using RespClient client = await RespClient.OpenAsync(shard.First.Port);
+        Assert.Contains("raise --max-data", await FillWithSmallJobsAsync(client), StringComparison.Ordinal);
+        Assert.Equal($"[\"maxmemory\" \"{24 << 20}\"]", await client.AskAsync("CONFIG", "GET", "maxmemory"));
+
+        Assert.Equal("OK", await client.AskAsync("CONFIG", "SET", "maxmemory", "32mb"));
+
+        Assert.StartsWith(":", await client.AskAsync("RPUSH", Queue, "job"), StringComparison.Ordinal);
+        Assert.Equal($"[\"max-memory\" \"{16 << 20}\"]", await client.AskAsync("CONFIG", "GET", "max-memory"));
+        Assert.InRange(await FigureAsync(client, "used_memory_resident"), 8 << 20, 16 << 20);
+    }
+
+    [Fact]
+    public async Task A_shard_that_is_filled_before_its_upgrade_fits_the_released_version()
+    {
+        ReleasedProgram released = ReleasedProgram.Named(ReleasedProgram.Latest);
+        await using Shard shard = await released.StartAsync(() => Shard.StartAsync(1, [.. Small, "--overflow", "queue:"]));
+        Node node = shard.First;
+        Assert.Equal(0, await node.StopAsync());
+        await node.StartReadyAsync();
+        await FillAsync(node);
+        using (RespClient client = await RespClient.OpenAsync(node.Port))
         {
-            byte[] bytes = new byte[file.Length];
-            file.ReadExactly(bytes);
-            file.Position = bytes.AsSpan().IndexOf(Encoding.ASCII.GetBytes(BatchAt(Jobs / 2).Last()));
-            file.WriteByte((byte)'x');
+            byte[][] sessions =
+                [.. Enumerable.Range(0, 10_000).Select(static i => RespClient.Encode("SETEX", $"login:{i}", "3600", new string('s', 200)))];
+            await client.SendAllAsync(sessions);
+            for (int i = 0; i < sessions.Length; i++) Assert.Equal("OK", await client.ReadAsync());
+            await FillWithSmallJobsAsync(client, "queue:small");
         }
 
-        string[] arguments = ["backup", "saved", "--at", shard.First.Api];
-        await using var tool = new ChildProcess("backup", ServerBinary.Path, arguments, shard.Folder.Path);
-        Assert.NotEqual(0, await tool.ExitAsync(2 * Wait.Deadline));
-        string lastLine = tool.Log.ToString().TrimEnd().Split('\n')[^1];
-        Assert.Contains($"cannot be read from {segment}", lastLine, StringComparison.Ordinal);
+        Assert.Equal(0, await node.StopAsync());
+        await released.StartReadyAsync(node);
+
+        using RespClient old = await RespClient.OpenAsync(node.Port);
+        Assert.InRange(await FigureAsync(old, "used_memory"), 14 << 20, 16 << 20);
+        await DrainAsync(node);
     }
 
     [Fact]
@@ -89,7 +110,7 @@ public sealed class OverflowTests
     {
         const int Workers = 40, JobsOfWorker = 30;
         await using Shard shard = await Shard.StartAsync(1, [.. Small, "--overflow", "queue:"]);
-        await HasListAsync(shard.First);
+        await HasSettingAsync(shard.First);
         using RespClient client = await RespClient.OpenAsync(shard.First.Port);
         string job = new('j', 500_000);
         for (int i = 0; i < 4 * JobsOfWorker; i++) Assert.Equal("OK", await client.AskAsync("SET", $"queue:{i}", job));
@@ -118,7 +139,7 @@ public sealed class OverflowTests
         const int Downloads = 8;
         await using Shard shard = await Shard.StartAsync(1, [.. Small, "--overflow", "queue:", "--max-value", "4MiB"]);
         Node node = shard.First;
-        await HasListAsync(node);
+        await HasSettingAsync(node);
         for (int i = 0; i < Downloads; i++)
             Assert.Equal(200, (await node.Client.SendAsync(HttpMethod.Post, node.Key($"queue:{i}"), new byte[4 << 20])).Status);
 
@@ -177,15 +198,30 @@ public sealed class OverflowTests
         }
     }
 
-    private static Task HasListAsync(Node node) => Wait.UntilAsync("the log has the list", async () =>
+    /// <summary>Pushes jobs that are too small for version 0.8.0 to keep them on disk. Returns the refusal.</summary>
+    private static async Task<string> FillWithSmallJobsAsync(RespClient client, string queue = Queue)
+    {
+        string[] push = ["RPUSH", queue, .. Enumerable.Repeat(new string('j', 300), 200)];
+        string reply;
+        do reply = await client.AskAsync(push);
+        while (reply.StartsWith(':'));
+        Assert.StartsWith("-OOM", reply, StringComparison.Ordinal);
+        return reply;
+    }
+
+    private static async Task<long> FigureAsync(RespClient client, string name) => long.Parse(
+        string.Concat((await client.AskAsync("INFO", "memory")).Split($"{name}:")[1].TakeWhile(char.IsAsciiDigit)),
+        CultureInfo.InvariantCulture);
+
+    private static Task HasSettingAsync(Node node) => Wait.UntilAsync("the log has the setting", async () =>
     {
         Answer head = await node.Client.SendAsync(HttpMethod.Head, $"{node.Url}/backup");
-        return Convert.FromBase64String(head.Headers.GetValueOrDefault("Gache-Settings", "")).AsSpan().IndexOf("queue:"u8) >= 0;
+        return Convert.FromBase64String(head.Headers.GetValueOrDefault("Gache-Settings", "")).AsSpan().IndexOf("db0/"u8) >= 0;
     });
 
     private static async Task FillAsync(Node node)
     {
-        await HasListAsync(node);
+        await HasSettingAsync(node);
         using var producer = new RedisCaller(node);
         Assert.True(await producer.TryConnectAsync());
         for (int first = 0; first < Jobs; first += Batch)

@@ -128,7 +128,7 @@ public sealed class BacklogDiskTests : IDisposable
     private void Start(int voters)
     {
         var settings = new LiveSettings(new SettingValues());
-        settings.Merge(settings.Known.Cluster.WithText(SettingId.Overflow, CacheKeys.ParseOverflow("{q}", out _)!.ToString(), 1));
+        settings.Merge(settings.Known.Cluster.WithText(SettingId.Overflow, CacheKeys.All.ToString(), 1));
         room = Room.With(voters, Room.ReplicaSizes with
         {
             SnapshotAfterBytes = 256 << 10,
@@ -137,7 +137,7 @@ public sealed class BacklogDiskTests : IDisposable
             Past = ShortPast,
             Settings = settings,
         });
-        room.Until("the log has the list", () => room.Seats.TrueForAll(static seat => Gache.Store.Settings.ClusterOption.OverflowIn(seat.Store.Settings.Cluster) is not null));
+        room.Until("the log has the setting", () => room.Seats.TrueForAll(static seat => seat.Store.Overflow is not null));
     }
 
     private Refusal? Write(byte[] command) => room.Answered(room.Leader.Replica.WriteAsync(command).AsTask()).Refusal;

@@ -53,9 +53,9 @@ public sealed class BacklogTests
     }
 
     [Fact]
-    public void Listed_keys_are_refused_while_the_disk_of_a_follower_still_has_room_for_their_drain()
+    public void A_backlog_is_refused_while_the_disk_of_a_follower_still_has_room_for_their_drain()
     {
-        using Room room = Start(voters: 3, "queue:");
+        using Room room = Start(voters: 3, "yes", memoryBytes: 2 * LimitBytes);
         Seat follower = room.Seats.Find(static seat => !seat.Leads)!;
         follower.FreeDiskBytes = static () => 600_000;
 
@@ -75,10 +75,10 @@ public sealed class BacklogTests
         Assert.Equal(RefusalCode.MemoryFull, room.Answered(room.Leader.Replica.WriteAsync(larger).AsTask()).Refusal?.Code);
     }
 
-    private static Room Start(int voters, string overflow)
+    private static Room Start(int voters, string overflow, int memoryBytes = LimitBytes)
     {
         var settings = new LiveSettings(new SettingValues { Overflow = CacheKeys.ParseOverflow(overflow, out _) });
-        return Room.With(voters, Room.ReplicaSizes with { MaxStoreBytes = LimitBytes, SnapshotAfterBytes = 1 << 30, Settings = settings });
+        return Room.With(voters, Room.ReplicaSizes with { MaxStoreBytes = memoryBytes, SnapshotAfterBytes = 1 << 30, Settings = settings });
     }
 
     /// <summary>Writes jobs, and returns the first refusal.</summary>

@@ -92,8 +92,8 @@ public sealed class DataLimitTests
 
     [Theory]
     [InlineData("job:", JobBytes, false)]
-    [InlineData("other:", 20_000, false)]
-    [InlineData("job:", 20_000, true)]
+    [InlineData("other:", 7_000, false)]
+    [InlineData("job:", 7_000, true)]
     public void Below_level_11_only_large_values_of_listed_keys_exceed_the_memory(string prefix, int valueBytes, bool exceeds)
     {
         var values = new SettingValues { Overflow = CacheKeys.ParseOverflow("job:", out _), MaxDataBytes = 10 * MemoryBytes };
