@@ -145,7 +145,7 @@ public sealed class World
     /// <summary>True if there are several shards, now or later. Nodes then gossip, and slots move.</summary>
     internal bool IsCluster => options.Shards > 1 || Has(Features.Growth);
 
-    /// <summary>True if the nodes have <c>--overflow</c>, and clients fill its queue.</summary>
+    /// <summary>True if clients fill the store with a queue.</summary>
     internal bool HasBacklog => options.Plot == RedisPlot.Backlog;
 
     /// <summary>True if data leaves memory, and no small cache limits its size.</summary>

@@ -51,7 +51,8 @@ internal sealed class PagerWatch
 
         // By default nothing leaves memory while all fits. The old records of a snapshot have an eighth of their own.
         long memoryBytes = Math.Min(space.OwnMemoryBytes, DataLimit.OnlyDisk);
-        bool fits = !space.Data.MayExceed(memoryBytes) && store.Bytes - store.PreimageBytes <= WholeBytesOf(memoryBytes);
+        long wholeBytes = WholeBytesOf(memoryBytes) + (state.Options.IsDiskInMemory ? memoryBytes / 16 : 0); // such a disk frees nothing
+        bool fits = !space.Data.MayExceed(memoryBytes) && store.Bytes - store.PreimageBytes <= wholeBytes;
         long budgetBytes = fits ? WholeBytesOf(memoryBytes) + (memoryBytes / 8) : BudgetOf(memoryBytes, state.Options);
         store.Pager.BudgetBytes = Math.Min(budgetBytes, state.Options.MaxResidentBytes);
         store.EndStep();

@@ -53,7 +53,7 @@ public sealed class BacklogTests
     }
 
     [Fact]
-    public void A_backlog_is_refused_while_the_disk_of_a_follower_still_has_room_for_their_drain()
+    public void A_backlog_is_refused_while_the_disk_of_a_follower_still_has_room_for_its_drain()
     {
         using Room room = Start(voters: 3, "yes", memoryBytes: 2 * LimitBytes);
         Seat follower = room.Seats.Find(static seat => !seat.Leads)!;

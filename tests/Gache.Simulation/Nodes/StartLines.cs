@@ -38,7 +38,7 @@ internal sealed class StartLines(World world)
                 : world.Has(Features.Leases) ? RedisReads.Lease
                 : RedisReads.Quorum,
             CountsDowntime = CountsDowntime,
-            Overflow = world.HasBacklog ? Redis.Backlogs.Keys : world.HasColdJobs ? Redis.ColdJobs.Keys : null,
+            Overflow = world.HasColdJobs && !world.HasBacklog ? Redis.ColdJobs.Keys : null,
         });
     }
 

@@ -1,25 +1,21 @@
 using Gache.Replication;
 using Gache.Simulation.Nodes;
 using Gache.Store;
-using Gache.Store.Eviction;
 
 namespace Gache.Simulation.Redis;
 
-/// <summary>Producers fill a queue of <c>--overflow</c>. Only they may be refused for memory (P10).</summary>
+/// <summary>Producers fill a queue. Only they may be refused for memory (P10).</summary>
 internal sealed class Backlogs(RedisWorld redis, SeededRandom random) : IRedisWorkload
 {
     private static readonly string Job = new('j', 600); // the queue must get over 100 items
 
     private bool isFull;
 
-    /// <summary>The list of <c>--overflow</c>.</summary>
-    public static CacheKeys Keys { get; } = CacheKeys.ParseOverflow("{q}", out _)!;
-
     /// <summary>Returns the options of replicas that have about 150 KiB for the queue.</summary>
     public static ReplicaOptions SmallReplica()
     {
         using var empty = new KeyValueStore();
-        return NodeSizes.Replica with { MaxStoreBytes = (empty.Bytes + (150 << 10)) / 85 * 100 };
+        return NodeSizes.Replica with { MaxStoreBytes = empty.Bytes + (150 << 10) };
     }
 
     /// <inheritdoc/>

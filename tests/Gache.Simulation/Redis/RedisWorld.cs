@@ -265,7 +265,7 @@ internal enum RedisPlot
     /// <summary>Nothing fails. Items are removed right after they were added for blocked clients.</summary>
     LastItems,
 
-    /// <summary>Beside the faults of the world, producers fill a queue of <c>--overflow</c> much faster than workers empty it.</summary>
+    /// <summary>Beside the faults of the world, producers fill a queue much faster than workers empty it.</summary>
     Backlog,
 
     /// <summary>Documents are patched as over HTTP.</summary>
