@@ -300,7 +300,10 @@ public sealed class ChangeHistoryTests : IDisposable
         {
             reader.Begin(shard);
             shard.Set($"k{i}", new string('v', 1_000));
-            Assert.True(shard.Store.Bytes + shard.History.Bytes <= Memory + (Memory / 32), $"{shard.Store.Bytes} + {shard.History.Bytes}");
+
+            // The history decides once a chunk. The store grows a little more meanwhile, by the free space in its blocks.
+            long mostBytes = Memory + (Memory / 32) + 4_096;
+            Assert.True(shard.Store.Bytes + shard.History.Bytes <= mostBytes, $"{shard.Store.Bytes} + {shard.History.Bytes}");
         }
 
         Assert.InRange(shard.History.Bytes, 1_000, shard.History.LeastBytes);

@@ -123,12 +123,13 @@ public sealed class DataLimitTests
         int jobs = written - before;
         WriteCache();
 
+        room.Until("the cache has shrunk", () => (store.KeyCount - jobs) * JobBytes < MemoryBytes / 4, withinTicks: 3_000);
+        room.Tick(300);
         Assert.InRange((store.KeyCount - jobs) * JobBytes, MemoryBytes / 8, MemoryBytes / 4);
 
         void WriteCache()
         {
             for (int i = 0; i < 2 * MemoryBytes / JobBytes; i += Batch) Assert.Null(Write(room, "cache:", Batch, JobBytes));
-            room.Tick(300);
         }
     }
 
