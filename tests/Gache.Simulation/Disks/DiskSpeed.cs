@@ -22,7 +22,7 @@ public sealed class DiskSpeed(SeededRandom random)
     /// <summary>Draws the time until a sync returns.</summary>
     public TimeSpan DrawSync() => SyncDelay + random.Between(LeastSync, MostSync) + random.Between(TimeSpan.Zero, Slowness);
 
-    /// <summary>Draws the time until a read or a write of a scratch file is done. A few take much longer, so later ones pass them.</summary>
+    /// <summary>Draws the time of a read or a write of a scratch file. A few take much longer, so later ones pass them.</summary>
     public TimeSpan DrawScratch() =>
         random.Between(LeastWrite, random.Chance(0.05) ? MostBackground : MostScratch) + random.Between(TimeSpan.Zero, Slowness);
 

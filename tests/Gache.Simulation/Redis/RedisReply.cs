@@ -9,9 +9,12 @@ namespace Gache.Simulation.Redis;
 /// <param name="Wire">The bytes of the reply.</param>
 internal sealed record RedisReply(string Wire)
 {
-    // The last one comes only below feature level 3.
     private static readonly string[] Refusals =
-        ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "CROSSSLOT", "ERR the shard's leader failed", "ERR invalid expire time: 10 years"];
+    [
+        "TRYAGAIN", "CLUSTERDOWN", "LOADING", "CROSSSLOT", "ERR the shard's leader failed",
+        "MISCONF the disk of a voter", // it could not create a scratch file
+        "ERR invalid expire time: 10 years", // only below feature level 3
+    ];
 
     /// <summary>The positions of the request and of its replies in the order of all events. A pipeline is one request.</summary>
     public (long Sent, long Answered) Places { get; init; }
