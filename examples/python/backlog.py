@@ -52,7 +52,7 @@ def log_in_and_report():
 
 if password := os.environ.get("GACHE_PASSWORD"):
     call("AUTH", password)
-limit = int(memory()["maxmemory"])
+limit = int(memory()["maxmemory_resident"])
 if not 0 < limit <= 1 << 30:
     sys.exit("this example writes three times the node's memory to its disk. Start the node with --max-memory 32MiB")
 batches = 3 * limit // (JOB_BYTES * BATCH * ROUNDS) + 1  # of each round

@@ -36,7 +36,8 @@ internal sealed class PagerWatch
         store.Pager.Sizes = options.PagerSizes;
         long memoryBytes = Math.Min(options.Settings?.Values.MaxStoreBytes ?? options.MaxStoreBytes, DataLimit.OnlyDisk);
         bool mayExceed = DataLimit.Of(options.Settings?.Values.MaxDataBytes, options.Settings?.Values.Overflow) > memoryBytes;
-        store.Pager.BudgetBytes = Math.Min(mayExceed ? BudgetOf(memoryBytes, options) : WholeBytesOf(memoryBytes), options.MaxResidentBytes);
+        long budgetBytes = mayExceed ? BudgetOf(memoryBytes, options) : WholeBytesOf(memoryBytes);
+        store.Pager.BudgetBytes = Math.Min(budgetBytes, options.MaxResidentBytes);
     }
 
     /// <summary>Lets the data leave memory that this step has loaded. Call this at the end of a step.</summary>
@@ -62,14 +63,14 @@ internal sealed class PagerWatch
         else state.Logger.ExceedsMemory(ByteSize.Describe(memoryBytes));
     }
 
-    /// <summary>Returns the largest store that stays in memory as a whole: the limit and its least reserve.</summary>
-    private static long WholeBytesOf(long memoryBytes) => memoryBytes + (memoryBytes / 16);
-
     /// <summary>Returns the budget of a store with data on disk. The history and the buffers for the disk need the rest.</summary>
-    private static long BudgetOf(long memoryBytes, ReplicaOptions options)
+    public static long BudgetOf(long memoryBytes, ReplicaOptions options)
     {
         long historyBytes = Math.Min(options.HistoryBytes, memoryBytes / ChangeHistory.ShareOfMemory) / 4;
         long bufferBytes = Math.Min(options.PagerSizes.ReadBytes + (2L * options.PagerSizes.WriteBytes), memoryBytes / 4);
         return memoryBytes - historyBytes - bufferBytes;
     }
+
+    /// <summary>Returns the largest store that stays in memory as a whole: the limit and its least reserve.</summary>
+    private static long WholeBytesOf(long memoryBytes) => memoryBytes + (memoryBytes / 16);
 }

@@ -47,7 +47,7 @@ internal sealed class DataLimit(StepState state)
     /// <summary>Returns true if the options let the data grow beyond the memory.</summary>
     public bool MayExceed(long memoryBytes) => IsPaged ? SeparateBytes == OnlyDisk || SeparateBytes > memoryBytes : Overflow is not null;
 
-    /// <summary>Returns the reserve above the limit of the data, in bytes. Memory has only a sixteenth, so a quarter needs a disk.</summary>
+    /// <summary>Returns the reserve above the limit of the data, in bytes. A quarter needs a disk.</summary>
     public long ReserveAt(long memoryBytes) =>
         BytesAt(memoryBytes) / (IsPaged && (!state.Options.IsDiskInMemory || MayExceed(memoryBytes)) ? 4 : 16);
 

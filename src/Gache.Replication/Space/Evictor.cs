@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Replication.Paging;
 using Gache.Replication.Proposals;
 using Gache.Replication.Transport;
 using Gache.Store;
@@ -70,8 +71,12 @@ internal sealed class Evictor
 
     /// <summary>A fifth stays free, or will soon be.</summary>
     private long ExcessBytes =>
-        Math.Max((space.MemoryBoundBytes / 5) - space.FreeMemoryBytes, BytesBeyondMemory(space.MemoryBoundBytes / 5, quarters: 1))
+        Math.Max((space.MemoryBoundBytes / 5) - space.FreeMemoryBytes, BytesBeyondMemory(UnpagedFreeBytes, quarters: 1))
         - SoonFreeBytes - TrialBytes;
+
+    /// <summary>The free memory at which a cache is still clear of the disk. In a small memory that is more than the fifth.</summary>
+    private long UnpagedFreeBytes => Math.Max(
+        space.MemoryBoundBytes / 5, space.MemoryBoundBytes - (PagerWatch.BudgetOf(space.MemoryBoundBytes, state.Options) / 8 * 7));
 
     /// <summary>A new index gets half of that fifth without eviction. By then it is clear whether the index can fit.</summary>
     private long TrialBytes => Math.Min(store.Indexes?.TrialBytes ?? 0, space.MemoryBoundBytes / 10);
@@ -158,7 +163,7 @@ internal sealed class Evictor
         foreach (uint hash in message.Hashes) reads.Note(hash, store.Revision);
     }
 
-    /// <summary>Returns the bytes of the caches that must go in place of going to disk. Beside other data they keep a part of the memory.</summary>
+    /// <summary>Returns the bytes of the caches to evict in place of paging. Beside other data they keep a part of the memory.</summary>
     /// <param name="freeBytes">The memory that should stay free.</param>
     /// <param name="quarters">That part.</param>
     private long BytesBeyondMemory(long freeBytes, int quarters) => !cold.CountsAllGrowth ? long.MinValue / 2 : Math.Min(

@@ -120,13 +120,14 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The bytes that are left below the limits of data and memory.</summary>
     public long FreeMemoryBytes => MemoryBoundBytes - TakenBytes - LeastHistoryBytes;
 
-    /// <summary>The part of <see cref="MemoryBoundBytes"/> that is taken, in bytes. With a higher limit, the data beyond it is free.</summary>
+    /// <summary>The part of <see cref="MemoryBoundBytes"/> that is taken, in bytes. Data on disk counts near its limit.</summary>
     public long TakenBytes => Data.SeparateBytes is null
         ? Data.UsedBytes
         : Math.Max(Data.HeldAt(MemoryBoundBytes), Data.UsedBytes - (DataBoundBytes - MemoryBoundBytes));
 
     /// <summary>False if the memory that cannot be paged is closer to its limit than the data.</summary>
-    public bool IsDataTightest => Data.SeparateBytes is null || TakenBytes > Data.HeldAt(MemoryBoundBytes) || !Data.MayExceed(MemoryBoundBytes);
+    public bool IsDataTightest =>
+        Data.SeparateBytes is null || TakenBytes > Data.HeldAt(MemoryBoundBytes) || !Data.MayExceed(MemoryBoundBytes);
 
     /// <summary>The memory that the history needs in any case, in bytes. It can shrink by the rest.</summary>
     public long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes);
@@ -184,7 +185,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>Returns the refusal for a write that meets the node's own limits; null while there is enough space.</summary>
     public Refusal? DescribeShortage() => !IsFull ? IsLow ? Refusals.DiskFull : null : new Refusal(
         RefusalCode.MemoryFull,
-        !IsDataTightest ? $"writes are refused, because {DescribePinned()}. Reads and deletes still work. Delete keys, or raise --max-memory"
+        !IsDataTightest
+            ? $"writes are refused, because {DescribePinned()}. Reads and deletes still work. Delete keys, or raise --max-memory"
         : Data.SeparateBytes is { } bytes
             ? $"writes are refused, because the data limit of {bytes} bytes is reached. The store uses {Data.UsedBytes} bytes. "
                 + "Reads and deletes still work. Delete keys, or raise --max-data"
@@ -320,7 +322,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     private bool HoldsData(long limitBytes) =>
         (Data.MayExceed(limitBytes) ? Data.HeldAt(limitBytes) : Data.UsedBytes) + LeastHistoryBytes < limitBytes - (limitBytes / 16);
 
-    /// <summary>Returns the size that the scratch files need, also after a restart. Places are rounded up, and a file is kept ready.</summary>
+    /// <summary>Returns the size that the scratch files need. Places are rounded up, and a file is kept ready.</summary>
     private long MeasureScratch() =>
         store.Bytes - store.Pager.BudgetBytes is > 0 and var bytes ? bytes + (bytes / 4) + options.PagerSizes.LeastFileBytes : 0;
 

@@ -179,7 +179,7 @@ public sealed class OverflowTests
 
         string push = $"{follower.Url}/redis/rpush/{Queue}";
         await PushUntilRefusedAsync(1);
-        Assert.Contains("OOM", (await follower.Client.SendAsync(HttpMethod.Post, push, new byte[200_000])).Text, StringComparison.Ordinal);
+        Assert.Contains("OOM", (await follower.Client.SendAsync(HttpMethod.Post, push, new byte[800_000])).Text, StringComparison.Ordinal);
         Assert.Equal(200, (await follower.Client.SendAsync(HttpMethod.Post, $"{follower.Url}/redis/rpop/{Queue}")).Status);
         await PushUntilRefusedAsync(1);
         Assert.Equal(200, (await follower.Client.SendAsync(HttpMethod.Post, push, new byte[3_000])).Status);

@@ -28,11 +28,12 @@ internal sealed record WaitingShard(string Address, SlotSet Slots, IReadOnlyList
             bool isSeparate = node.MaxDataBytes is not null || node.Overflow is not null;
             if (!isSeparate && node.MaxStoreBytes <= storeBytes)
                 return Lacks(storeBytes, "of memory for its keys", node.MaxStoreBytes, ". Raise --max-memory, or add --overflow");
-            if (node.MaxDataBytes is > 0 and var most && most <= storeBytes) return Lacks(storeBytes, "for its keys", most, ". Raise --max-data");
+            if (node.MaxDataBytes is > 0 and var most && most <= storeBytes)
+                return Lacks(storeBytes, "for its keys", most, ". Raise --max-data");
             if (node.MaxStoreBytes <= Math.Min(storeBytes, pinnedBytes / 3 * 4))
                 return Lacks(pinnedBytes / 3 * 4, "of memory", node.MaxStoreBytes, ". Raise --max-memory");
             if (node.FreeDiskBytes < diskBytes)
-                return Lacks(diskBytes, "on each disk", node.FreeDiskBytes, " free beyond its reserved space. Give that node a larger disk");
+                return Lacks(diskBytes, "on each disk", node.FreeDiskBytes, " free beyond its reserve. Give that node a larger disk");
 
             string Lacks(long neededBytes, string kind, long presentBytes, string ending) =>
                 $"the shard of {Address} needs {ByteSize.Describe(neededBytes)} {kind}, "
