@@ -32,7 +32,7 @@ public enum FaultKind
     /// <summary>A disk is slow for a while.</summary>
     SlowDisk,
 
-    /// <summary>A disk operation fails with EIO, or a scratch file has wrong bytes. The node ends, and comes back with a good disk.</summary>
+    /// <summary>A disk operation fails with EIO, or a scratch file has wrong bytes. The node ends, and is restarted.</summary>
     DiskError,
 
     /// <summary>A disk operation fails with ENOSPC. The node ends, and comes back with a disk that works.</summary>
