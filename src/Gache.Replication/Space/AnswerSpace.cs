@@ -37,7 +37,6 @@ internal sealed class AnswerSpace(StepState state)
     /// <param name="boundBytes">That limit.</param>
     public bool Admits(byte[] command, int proposed, long storeBytes, long historyBytes, long boundBytes)
     {
-        if (storeBytes >= boundBytes) return store.Remembers(command); // also deletes, which otherwise need no memory
         long excess = store.IdempotencyCount + proposed - LimitAt(storeBytes + historyBytes, boundBytes);
         return excess < 0
             || (excess < Math.Min(most / 8, boundBytes / 32 / SmallAnswerBytes) && Command.TakesLock(command))

@@ -143,10 +143,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     {
         get
         {
-            (long memory, long beside) = (MemoryBoundBytes, LeastHistoryBytes - ToleratedBytes);
-            Limit data = Limit.TighterOf(
-                new Limit(LimitKind.Data, Data.UsedBytes + beside, DataBoundBytes, Data.ReserveAt(memory)),
-                new Limit(LimitKind.Memory, Data.HeldAt(memory) + beside, memory, memory / 16));
+            Limit data = TightestOfStore;
             if (bytesWhenDiskGotShort is not { } before) return data;
 
             // A member tells only that its disk is short. The space for a drain also holds a quarter more data.
@@ -175,6 +172,21 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
     /// <summary>True if commands that need memory are refused.</summary>
     public bool IsFull => WritableBytes <= 0;
+
+    /// <summary>True if no further answer is kept, even that of a delete. The last quarter of the reserve is for workers.</summary>
+    public bool IsFullForAnswers => TightestOfStore.UsedReserve >= 0.75;
+
+    /// <summary>The tighter one of the limits of data and memory.</summary>
+    private Limit TightestOfStore
+    {
+        get
+        {
+            (long memory, long beside) = (MemoryBoundBytes, LeastHistoryBytes - ToleratedBytes);
+            return Limit.TighterOf(
+                new Limit(LimitKind.Data, Data.UsedBytes + beside, DataBoundBytes, Data.ReserveAt(memory)),
+                new Limit(LimitKind.Memory, Data.HeldAt(memory) + beside, memory, memory / 16));
+        }
+    }
 
     /// <summary>True if keys will soon be evicted or writes refused. A slow backup must cause neither.</summary>
     private bool IsMemoryNeeded => FreeMemoryBytes < MemoryBoundBytes / (state.Evictor is null ? 8 : 5);
@@ -207,8 +219,9 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         + $"and may use three quarters of the memory limit of {ByteSize.Describe(MemoryBoundBytes)}";
 
     /// <summary>Returns true if the answer to a keyed write can be kept, beside those of the keyed writes that are proposed.</summary>
-    public bool AdmitsAnswer(byte[] command, int proposed) =>
-        Answers.Admits(command, proposed, TakenBytes, LeastHistoryBytes, MemoryBoundBytes + ToleratedBytes);
+    public bool AdmitsAnswer(byte[] command, int proposed) => IsFullForAnswers
+        ? store.Remembers(command)
+        : Answers.Admits(command, proposed, TakenBytes, LeastHistoryBytes, MemoryBoundBytes + ToleratedBytes);
 
     /// <summary>Records a member's report.</summary>
     public void Take(NodeId from, MemberReport report)

@@ -101,6 +101,25 @@ public sealed class KeyedWritesTests
     }
 
     [Fact]
+    public void Keyed_writes_go_on_beside_a_full_queue_until_late_in_the_reserve()
+    {
+        using Room room = Room.With(1, Room.ReplicaSizes with { MaxStoreBytes = 3 << 20, SnapshotAfterBytes = 1 << 30 });
+        Fill(static job => $"queue:{job}", 6_000);
+        WriteAnswer first = Write(room, 1);
+        Assert.All([first, Write(room, Lock("a")), Write(room, Numbered(1))], answer => Assert.Null(answer.Refusal));
+
+        for (char group = 'a'; group <= 'j'; group++) Fill(job => $"{group}:{job}", 3_000);
+        Assert.Equal(RefusalCode.MemoryFull, Write(room, Lock("b")).Refusal?.Code);
+        Assert.Equal(first, Write(room, 1));
+
+        void Fill(Func<int, string> name, int bytes)
+        {
+            for (int job = 0; Write(room, Command.EncodeSet(Encoding.ASCII.GetBytes(name(job)), new byte[bytes])).Refusal is null; job++)
+                room.Tick(5);
+        }
+    }
+
+    [Fact]
     public void A_repeat_at_the_next_leader_gets_the_first_answer()
     {
         using Room room = Room.OfVoters(3);
