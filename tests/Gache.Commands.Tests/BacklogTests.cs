@@ -74,8 +74,23 @@ public sealed class BacklogTests : IDisposable
     [InlineData("SET session:1 small")]
     [InlineData("RPOPLPUSH {q}:long {q}:active | SET {q}:lock token PX 30000")]
     [InlineData("XREADGROUP GROUP workers one STREAMS {q}:stream >")]
+    [InlineData("XREADGROUP GROUP workers one COUNT 1 STREAMS {q}:stream > | SET {q}:lock token")]
+    [InlineData("XCLAIM {q}:stream workers one 0 1-0 FORCE | SET {q}:lock token")]
+    [InlineData("XREADGROUP GROUP workers one STREAMS {q}:stream 0")]
+    [InlineData("XAUTOCLAIM {q}:stream workers one 0 0")]
+    [InlineData("XGROUP CREATECONSUMER {q}:stream workers one")]
+    [InlineData("RPOPLPUSH {q}:long {q}:long")]
     public void A_move_and_a_write_that_does_not_grow_always_pass(string commands) =>
         Assert.Equal(CommandEnd.Done, Run(commands, percent: 300));
+
+    [Theory]
+    [InlineData("RPOPLPUSH {q}:wait {q}:wait | RPUSH {q}:long small")]
+    [InlineData("XREADGROUP GROUP workers one STREAMS {q}:stream 0 | SET {q}:result small")]
+    [InlineData("XAUTOCLAIM {q}:stream workers one 0 0 | XADD {q}:events * e polled")]
+    [InlineData("XCLAIM {q}:stream workers one 0 1-0 | APPEND {q}:log small")]
+    [InlineData("XGROUP CREATECONSUMER {q}:stream workers one | HSET {q}:meta seen 1")]
+    public void A_move_that_takes_no_job_exempts_no_other_data(string commands) =>
+        Assert.Equal(CommandEnd.NoSpace, Run(commands, percent: 125));
 
     [Theory]
     [InlineData("RPOP {q}:wait", true)]

@@ -134,6 +134,11 @@ public abstract class Keyspace
     /// <summary>Begins a move or a claim of items. No limit refuses its own growth. Dispose the result after it.</summary>
     public virtual MoveScope BeginMove() => default;
 
+    /// <summary>Notes that a move or a claim has found items, so that a little may grow beside it. A rotation does not count.</summary>
+    public virtual void NoteMovedItems()
+    {
+    }
+
     /// <summary>Lets a long command read these keys from disk ahead of their use, in their order. This is only a hint.</summary>
     public virtual void ReadAhead(IEnumerable<ReadOnlyMemory<byte>> keys)
     {

@@ -159,6 +159,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public override MoveScope BeginMove() => new(this, growth);
 
     /// <inheritdoc/>
+    public override void NoteMovedItems() => tally.NoteMovedItems();
+
+    /// <inheritdoc/>
     public override void NotePop() => tally.Pops = true;
 
     /// <inheritdoc/>

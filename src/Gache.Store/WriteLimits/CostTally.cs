@@ -54,6 +54,9 @@ internal sealed class CostTally(KeyValueStore store)
     /// <summary>Notes that a part of the command has moved or claimed items, and has grown the records by so many bytes.</summary>
     public void NoteMove(long growthBytes) => facts.MovedBytes = (facts.MovedBytes ?? 0) + Math.Max(0, growthBytes);
 
+    /// <inheritdoc cref="Keyspace.NoteMovedItems"/>
+    public void NoteMovedItems() => facts.HasMovedItems = true;
+
     /// <summary>Notes that the command removes a key or an entry of a stream, even if it adds that again.</summary>
     public void NoteRemoval() => facts.Removes = true;
 
@@ -111,6 +114,7 @@ internal sealed class CostTally(KeyValueStore store)
         cost.LengthensQueue |= isLonger && now.Kind is ValueKind.List or ValueKind.SortedSet or ValueKind.Stream;
         facts.LengthensStream |= isLonger && now.Kind == ValueKind.Stream;
         bool grows = hasNewValue && (now.Bytes > old.Bytes || (old.IsHidden && now.Bytes > 0));
+        facts.AddsData |= grows && (isLonger || now.Kind is not (ValueKind.List or ValueKind.Stream));
         if (grows && cost.BigGroup is null) cost.BigGroup = FindBigGroup(GroupCensus.AllKeys, Present.Node, cost.Bytes, key, old, now);
         if (QuotaOwnerOf(key) is not { } owner) return;
 
@@ -129,7 +133,9 @@ internal sealed class CostTally(KeyValueStore store)
     public WriteCost End(bool stores, WorkerCredit? credit)
     {
         cost.Stores = stores;
-        cost.IsMove = cost.Bytes <= facts.MovedBytes + GrowthRule.BytesBesideMove;
+
+        // A claim that finds nothing can be repeated for ever. It may register its consumer, but no other data may come with it.
+        cost.IsMove = cost.Bytes <= facts.MovedBytes + GrowthRule.BytesBesideMove && (facts.HasMovedItems || !facts.AddsData);
         cost.IsPaid = Removes || (cost.Bytes > 0 && credit?.PaysFor(cost.Bytes) is true);
         cost.Enqueues = facts.ListItems > 0 || (facts.LengthensStream && facts.Keys == 1);
         cost.HasPopped = (cost.BigGroup ?? cost.Quota?.BigGroup) is not null && credit is { HasPopped: true };
@@ -176,7 +182,7 @@ internal sealed class CostTally(KeyValueStore store)
     /// <remarks><c>MovedBytes</c> is null unless it moves or claims. <c>OfApplications</c> is their size before the command.</remarks>
     private record struct Facts(
         int Keys, long RemovedItems, long ListItems, long? MovedBytes, long OfApplications, bool Removes, bool ReplacesHidden,
-        bool LengthensStream, bool Pops, bool IsMade);
+        bool LengthensStream, bool Pops, bool IsMade, bool HasMovedItems, bool AddsData);
 }
 
 /// <summary>The amounts of one key that the limits count. A missing key has the default.</summary>

@@ -135,6 +135,7 @@ internal static class PopCommands
         byte[] element = source.At(from == Left ? 0 : source.Count - 1).ToArray();
         using MoveScope move = context.Stored.BeginMove();
         bool isSame = args.Span(1).SequenceEqual(args.Span(2));
+        if (!isSame) context.Stored.NoteMovedItems();
         if (isSame && from != to) source.Rotate(to, element);
         else if (!isSame && !TryTransfer(context, args, from, to, element)) return;
         context.Keys.Notify(KeyEvents.Lists, to == Left ? "lpush"u8 : "rpush"u8, args[2]);

@@ -173,6 +173,7 @@ internal static class SetCommands
         if (!isMoved) return;
         long before = target.Count;
         using MoveScope move = context.Stored.BeginMove(); // the member may need more memory in the target's form
+        context.Stored.NoteMovedItems();
         SetItems.Add(target, args.Span(3));
         context.Keys.Notify(KeyEvents.Sets, "srem"u8, args[1]);
         if (target.Count > before) context.Keys.Notify(KeyEvents.Sets, "sadd"u8, args[2]);

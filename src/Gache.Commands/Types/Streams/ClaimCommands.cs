@@ -51,6 +51,7 @@ internal static class ClaimCommands
             }
         }
 
+        if (claimed.Count > 0) context.Stored.NoteMovedItems();
         group.NoteVisit(args.Span(3), consumer, gotEntries: claimed.Count > 0, isActive: claimed.Count > 0);
         Write(context.Reply, group.Stream, claimed, claim.GivesOnlyIds);
     }
@@ -80,6 +81,7 @@ internal static class ClaimCommands
             (exists ? claimed : deleted).Add(old.Id);
         }
 
+        if (claimed.Count > 0) context.Stored.NoteMovedItems();
         group.NoteVisit(args.Span(3), consumer, gotEntries: claimed.Count > 0, isActive: claimed.Count > 0);
         context.Reply.Array(3);
         context.Reply.Id(next);

@@ -209,6 +209,7 @@ internal static class ReadCommands
             : DeliverNew(group, consumer, options, options.Most, ref budget);
 
         bool isActive = entries.Claimed is [_, ..] || (entries.HasAny && wantsNew && !options.SkipsAcknowledgement);
+        if (entries.HasAny && wantsNew) stream.Keys.Stored.NoteMovedItems();
         group.NoteVisit(name, consumer, entries.HasAny, isActive);
         return entries;
     }
