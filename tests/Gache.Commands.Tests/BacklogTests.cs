@@ -1,7 +1,9 @@
+using Gache.Store;
 using Gache.Store.Backlogs;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.WriteLimits;
 using Xunit;
@@ -153,6 +155,28 @@ public sealed class BacklogTests : IDisposable
         Assert.Equal(2, PushUntilRefused());
 
         int PushUntilRefused() => Enumerable.Range(0, 100).TakeWhile(_ => Run(Push, percent: 108) == CommandEnd.Done).Count();
+    }
+
+    /// <summary>The producers of Sidekiq and Resque add the queue's name to a set before each push.</summary>
+    [Theory]
+    [InlineData(false, 100)]
+    [InlineData(true, 108)]
+    public void A_command_that_changes_nothing_does_not_renew_the_overdraft_at_a_quota(bool hasPopped, int percent)
+    {
+        const int QuotaBytes = 500_000;
+        ClusterSettings quota = ApplicationTable.SettingOf([new ApplicationOptions(1, "shop") { MaxBytes = QuotaBytes }], version: 1)!;
+        keys.Apply(new ShardSettings(quota, default).EncodeCommand());
+        keys.Credit = new WorkerCredit { HasPopped = hasPopped };
+        for (int i = 0; i < 1_500; i++)
+        {
+            RunAsShop("SADD"u8, "queues"u8, "default"u8);
+            RunAsShop("LPUSH"u8, "queue"u8, new byte[500]);
+        }
+
+        Assert.InRange(keys.Store.ApplicationSizes()[1].Bytes * 100.0 / QuotaBytes, percent, percent + 0.5);
+
+        void RunAsShop(ReadOnlySpan<byte> command, ReadOnlySpan<byte> name, ReadOnlySpan<byte> item) =>
+            keys.Run(RespArgs.Of([command.ToArray(), Databases.KeyOf(Databases.Of(1, 0), name.ToArray()), item.ToArray()]));
     }
 
     [Theory]

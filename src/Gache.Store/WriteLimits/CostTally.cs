@@ -150,7 +150,9 @@ internal sealed class CostTally(KeyValueStore store)
         long bytes = ended.Bytes > 0 ? Math.Min(ended.Bytes, credit.TakenBytes) : Removes && !facts.ReplacesHidden ? ended.Bytes : 0;
         BatchLimits present = Present;
         bool overdraws = present.AtNode(ended) == Admission.Overdraws || BatchLimits.AtQuota(ended) == Admission.Overdraws;
-        bool isBelow = !present.Node.IsReached && ended.Quota is not { Limit.IsReached: true };
+
+        // Only growth shows that there is space again. A command that changes no key, such as a repeated SADD, sees no quota.
+        bool isBelow = ended.Bytes > 0 && !present.Node.IsReached && ended.Quota is not { Limit.IsReached: true };
         long overdraft = overdraws ? ended.Bytes : isBelow ? -credit.OverdraftBytes : 0;
         return new CreditChange((int)Math.Max(bytes, -int.MaxValue), (int)Math.Min(overdraft, int.MaxValue));
     }

@@ -17,7 +17,7 @@ public sealed class WorkerCredit(ulong client = 0, PoppingClients? pops = null)
     /// <summary>The bytes that the connection has taken out, and not added again. Its next push may complete a move.</summary>
     public int TakenBytes { get; set; }
 
-    /// <summary>The bytes that it has added above its ceiling, since its last write below the limit.</summary>
+    /// <summary>The bytes that it has added above its ceiling, since its last growth below the limit.</summary>
     public int OverdraftBytes { get; set; }
 
     /// <summary>True if the client has lately shortened a list, blocked on one, or read as a consumer group.</summary>
