@@ -1,6 +1,6 @@
 namespace Gache.Lifecycle;
 
-/// <summary>Runs reads and writes that block, many at once. A thread begins when work needs it, and ends when it has none for a while.</summary>
+/// <summary>Runs reads and writes that block, many at once. A thread begins when it is needed, and ends when it is idle.</summary>
 /// <remarks>The thread pool would add such threads only slowly, and the node's clients would wait for them.</remarks>
 internal sealed class DiskThreads
 {

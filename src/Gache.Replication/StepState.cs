@@ -135,8 +135,9 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
     /// <summary>Runs an action in the step. Any thread may call this.</summary>
     public void Post(Action action) => post(action);
 
-    /// <summary>Starts a step. Any thread may call it.</summary>
-    public Action Wake { get; } = () => post(static () => { });
+    /// <summary>Starts a step on another thread. Any thread may call it.</summary>
+    /// <remarks>The many threads that wait for the disk must not run it. Each would keep a stack and pooled buffers for that.</remarks>
+    public Action Wake { get; } = WakeThrough(parts.HandOver, post);
 
     /// <summary>Ends the node because of a fault.</summary>
     public void Fail(Exception failure) => fail(failure);
@@ -163,4 +164,18 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
             Post(() => Fail(e)); // otherwise the background thread would end the process without a message
         }
     });
+
+    private static Action WakeThrough(Action<Action> handOver, Action<Action> post)
+    {
+        int isWaking = 0;
+        Action wake = () =>
+        {
+            Interlocked.Exchange(ref isWaking, 0);
+            post(static () => { });
+        };
+        return () =>
+        {
+            if (Interlocked.Exchange(ref isWaking, 1) == 0) handOver(wake);
+        };
+    }
 }

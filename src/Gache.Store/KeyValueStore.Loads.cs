@@ -27,7 +27,8 @@ public sealed partial class KeyValueStore
     /// <param name="loads">Takes the reads.</param>
     public void LoadKey(ReadOnlySpan<byte> key, bool withValue, ref Loads loads)
     {
-        if (!key.IsEmpty && table.Blocks.Load(Slot.Of(key), key, ref loads) is { } record && withValue) Pager.Values.Load(record, ref loads);
+        if (!key.IsEmpty && table.Blocks.Load(Slot.Of(key), key, ref loads) is { } record && withValue)
+            Pager.Values.Load(record, ref loads);
     }
 
     /// <summary>Loads what the changes of a command need.</summary>
@@ -124,7 +125,8 @@ public sealed partial class KeyValueStore
         int bytes = effect.Kind == EffectKind.Remove ? Removal : effect.Value.Length;
         BlockRecord? old = LoadChange(Slot.Of(effect.Key), effect.Key, bytes, replaces: isWhole, ref loads);
         if (effect.Kind == EffectKind.CopyValue) LoadKey(effect.Value, withValue: true, ref loads);
-        else if (old is { } record && !isWhole && effect.Kind is not (EffectKind.Remove or EffectKind.SetDue)) Pager.Values.Load(record, ref loads);
+        else if (old is { } record && !isWhole && effect.Kind is not (EffectKind.Remove or EffectKind.SetDue))
+            Pager.Values.Load(record, ref loads);
     }
 
     private void LoadOnItems(in KeyEffect effect, ref Loads loads)

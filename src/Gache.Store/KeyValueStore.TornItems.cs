@@ -13,7 +13,8 @@ public sealed partial class KeyValueStore
     private void RemoveTornCollections(int slot)
     {
         int tree = Trees.ItemsOf(slot);
-        while (table.HasDroppedItems(slot) && table.Blocks.TryFirst(Trees.ItemsOf(slot), out BlockRecord tombstone)) table.Remove(tree, tombstone.Key.ToArray()); // its items may be missing
+        while (table.HasDroppedItems(slot) && table.Blocks.TryFirst(tree, out BlockRecord tombstone))
+            table.Remove(tree, tombstone.Key.ToArray()); // its items may be missing
 
         Dictionary<ulong, (long Items, long Bytes, long Values)> unclaimed = [];
         var cursor = default(BlockCursor);

@@ -7,7 +7,7 @@ using Gache.Store.Paging;
 
 namespace Gache.Replication.Apply;
 
-/// <summary>Has the data of entries read from disk before they are applied, so that the step does not wait for it. Owned by the step.</summary>
+/// <summary>Has the data of entries read from disk before apply, so that the step does not wait for it. Owned by the step.</summary>
 internal sealed class ApplyLoads(StepState state, Backlog backlog, Receipts receipts)
 {
     private const ulong EntriesAhead = 1_024;
@@ -26,7 +26,7 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog, Receipts rece
     /// <summary>True if apply is far behind the committed entries, and has waited for the disk meanwhile.</summary>
     public bool IsFarBehind => hasWaited && !state.IsLoading && core.ApplyLimit > state.AppliedIndex + MaxEntriesBehind;
 
-    /// <summary>Says how the next entry can be applied. After <see cref="ColdApply.Later"/> a step follows when it may have changed.</summary>
+    /// <summary>Says how the next entry can be applied. After <see cref="ColdApply.Later"/> a step follows when that may change.</summary>
     public ColdApply Before(in Entry entry)
     {
         hasWaited = IsFarBehind;
@@ -38,7 +38,9 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog, Receipts rece
         DoubtOldLooks();
         if (entry.Index > lookedIndex || entry.Index <= coldIndex) store.LoadChanges(entry.Payload.Span, ref loads);
         receipts.Load(entry.Payload.Span, ref loads);
-        if (next.Rounds.Await(loads) is not { } read) return loads.IsIncomplete || next.Rounds.AreOver ? ColdApply.InLoan : ColdApply.InStep;
+        if (next.Rounds.Await(loads) is not { } read)
+            return loads.IsIncomplete || next.Rounds.AreOver ? ColdApply.InLoan : ColdApply.InStep;
+
         if (!read.Await(state.Wake)) state.Wake();
         return Wait();
     }

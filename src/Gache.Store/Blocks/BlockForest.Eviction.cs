@@ -54,7 +54,7 @@ internal sealed unsafe partial class BlockForest
 
     /// <summary>Lets a leaf keep only the records that it should.</summary>
     /// <param name="note">The leaf.</param>
-    /// <param name="isTrial">True if it was read a short time ago. Records that came with it must be used again before the hand comes.</param>
+    /// <param name="isTrial">True if it was just read. Records that came with it must be used again before the hand comes.</param>
     public void Reduce(in LeafNote note, bool isTrial)
     {
         ref nint link = ref LinkTo(note.Tree, note.Key, out _);

@@ -7,7 +7,7 @@ using Gache.Store.Time;
 
 namespace Gache.Store.Blocks;
 
-/// <summary>Brings leaves back into memory. No block moves for that. A <i>partial</i> leaf has only some records of a leaf on disk.</summary>
+/// <summary>Brings leaves back into memory. No block moves for that. A <i>partial</i> leaf has some records of a cold leaf.</summary>
 internal sealed unsafe partial class BlockForest
 {
     private const int LeavesAhead = 32;
@@ -32,7 +32,7 @@ internal sealed unsafe partial class BlockForest
     public Block Open(Block inner, int i) =>
         inner[i].Link is var link && LeafLink.IsWhole(link) ? new Block((byte*)link) : FaultChild(inner, i, key: default);
 
-    /// <summary>Lets the record at the end of a path be replaced. A partial leaf is completed if the change needs the other records.</summary>
+    /// <summary>Lets the record at the end of a path be replaced. A partial leaf is completed if that needs the other records.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public void PreparePut(ref BlockPath path, ReadOnlySpan<byte> key, int valueBytes, ulong due)
     {
@@ -72,7 +72,7 @@ internal sealed unsafe partial class BlockForest
         return Fault(ref inner[i].Link);
     }
 
-    /// <summary>Returns the direction in which single searches seem to pass the leaves of items, as at the end of a queue; 0 for none.</summary>
+    /// <summary>Returns the direction in which single searches pass the leaves of items, as at the end of a queue; 0 for none.</summary>
     private int StepAt(Block inner, int i) => !Trees.IsOfItems(inner.Slot) ? 0
         : pager.Neighbors.Follow(inner[i].Link, i > 0 ? inner[i - 1].Link : 0, i + 1 < inner.Count ? inner[i + 1].Link : 0);
 

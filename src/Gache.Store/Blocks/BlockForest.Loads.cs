@@ -129,7 +129,9 @@ internal sealed unsafe partial class BlockForest
         {
             if (!DuesOf(block[i], block.Level).IsAnyOver(now)) continue;
             if (block.Level == 0) left--;
-            bool goesOn = block.Level == 0 ? visit(block.Slot, block[i], ref loads) : VisitDue(ref block[i].Link, now, ref left, visit, ref loads);
+            bool goesOn = block.Level == 0
+                ? visit(block.Slot, block[i], ref loads)
+                : VisitDue(ref block[i].Link, now, ref left, visit, ref loads);
             if (!goesOn) return false;
         }
 

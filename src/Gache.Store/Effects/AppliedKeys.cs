@@ -166,7 +166,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
     }
 
-    /// <summary>Lets the searches of a command throw a <see cref="ColdDataException"/>, unless it is long. Pass that to the next method.</summary>
+    /// <summary>Lets the searches of a command throw a <see cref="ColdDataException"/>, unless the command is long.</summary>
     public PagerMode RefuseColdData() => IsLong ? store.Pager.Wait() : store.Pager.Refuse();
 
     /// <summary>Refuses the present command, because it has met data on disk. It may run again once that is read.</summary>

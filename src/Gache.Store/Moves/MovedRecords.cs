@@ -41,7 +41,8 @@ internal static class MovedRecords
 
     /// <summary>Appends a record of a table in the same way. A cold value is read only if it fits.</summary>
     public static bool TryAppend(ByteWriter records, int tree, BlockRecord record, int maxBytes) =>
-        (records.Length == 0 || records.Length + record.ValueLength <= maxBytes) && TryAppend(records, new MovedRecord(tree, record), maxBytes);
+        (records.Length == 0 || records.Length + record.ValueLength <= maxBytes)
+        && TryAppend(records, new MovedRecord(tree, record), maxBytes);
 
     /// <summary>Reads the first record and removes it from <paramref name="records"/>.</summary>
     /// <returns>False if the bytes are not a valid record of this slot.</returns>

@@ -4,10 +4,11 @@ using Gache.Store.Blocks;
 
 namespace Gache.Store.Paging;
 
-/// <summary>Writes and reads leaves. An image is the block without its free space, and with its CRC in place of the pager's fields.</summary>
+/// <summary>Writes and reads leaves. An image is a block without its free space, with its CRC among the pager's fields.</summary>
 internal static unsafe class LeafImages
 {
-    private const int MaxBytes = (BlockSizes.MaxBytes + Place.UnitBytes - 1) / Place.UnitBytes * Place.UnitBytes;
+    /// <summary>The largest place of a leaf, in bytes.</summary>
+    public const int MaxBytes = (BlockSizes.MaxBytes + Place.UnitBytes - 1) / Place.UnitBytes * Place.UnitBytes;
 
     /// <summary>Returns the cold link of a new copy; 0 if the leaf cannot be written now.</summary>
     [SkipLocalsInit]
@@ -29,9 +30,9 @@ internal static unsafe class LeafImages
         pager.Read(place, new Span<byte>(image, place.Bytes));
         var packed = new Block(image);
         (uint crc, packed.Used32) = (packed.Used32, 0);
-        if (LeafLink.To(place, crc) != cold || packed.Used > place.Bytes || Crc32C.Compute(new ReadOnlySpan<byte>(image, packed.Used)) != crc)
-            throw pager.Fail("a block does not match its checksum");
-
+        bool isIntact = LeafLink.To(place, crc) == cold && packed.Used <= place.Bytes
+            && Crc32C.Compute(new ReadOnlySpan<byte>(image, packed.Used)) == crc;
+        if (!isIntact) throw pager.Fail("a block does not match its checksum");
         into.Unpack(packed);
         return packed.Capacity;
     }

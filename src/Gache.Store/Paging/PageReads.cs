@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
 
 namespace Gache.Store.Paging;
 
@@ -11,6 +10,7 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
     private readonly LinkedList<PageRead> queued = new(); // they wait for memory
     private readonly ConcurrentQueue<PageRead> urgent = new();
     private readonly ConcurrentQueue<PageRead> others = new();
+    private readonly ReadBuffers buffers = new();
     private Action? readNext;
     private long step;
 
@@ -33,7 +33,7 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
         {
             bool hasRoom = queued.Count == 0 && TryMakeRoom(place.Bytes, isGuess, isFirst);
             if (!hasRoom && !isFirst) return null;
-            byUnit[place.Unit] = read = new PageRead(places.FileOf(place), place) { IsUrgent = isFirst };
+            byUnit[place.Unit] = read = new PageRead(places.FileOf(place), place, buffers) { IsUrgent = isFirst };
             if (hasRoom) Start(read);
             else queued.AddLast(read.Node);
         }
@@ -120,13 +120,14 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
     public void Clear()
     {
         foreach (PageRead read in (PageRead[])[.. byUnit.Values]) Drop(read);
+        buffers.Clear();
     }
 
     private bool TryMakeRoom(int bytes, bool isGuess, bool isFirst)
     {
         if (isGuess && bytes > pager.Sizes.ReadBytes / 4) return false;
         long maxBytes = isFirst ? pager.Sizes.ReadBytes : pager.Sizes.ReadBytes / 8 * 7;
-        while (Bytes + bytes > maxBytes && begun.First?.Value is { } oldest)
+        while (Bytes + ReadBuffers.SizeOf(bytes) > maxBytes && begun.First?.Value is { } oldest)
         {
             if (!oldest.IsDone || (isGuess && !oldest.IsOld)) return false;
             if (oldest.DoneInStep == long.MaxValue) NoteDone();
@@ -146,7 +147,7 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
     private void Start(PageRead read)
     {
         begun.AddLast(read.Node);
-        (Bytes, Count) = (Bytes + read.Place.Bytes, Count + 1);
+        (Bytes, Count) = (Bytes + ReadBuffers.SizeOf(read.Place.Bytes), Count + 1);
         if (read.IsDone || read.TryReadCached()) read.Skip();
         else Queue(read);
     }
@@ -162,7 +163,7 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
 
     private void Drop(PageRead read)
     {
-        if (read.Node.List == begun) Bytes -= read.Place.Bytes;
+        if (read.Node.List == begun) Bytes -= ReadBuffers.SizeOf(read.Place.Bytes);
         read.Node.List!.Remove(read.Node);
         byUnit.Remove(read.Place.Unit);
         read.Skip();
@@ -172,16 +173,18 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
     private sealed class PageRead : PageJob
     {
         private readonly IScratchFile file;
+        private readonly ReadBuffers buffers;
         private byte* buffer;
         private int holders = 2; // the job, and the store's owner
 
-        public PageRead(IScratchFile file, Place place) => (this.file, Place, Node) = (file, place, new LinkedListNode<PageRead>(this));
+        public PageRead(IScratchFile file, Place place, ReadBuffers buffers) =>
+            (this.file, Place, this.buffers, Node) = (file, place, buffers, new LinkedListNode<PageRead>(this));
 
         public Place Place { get; }
 
         public LinkedListNode<PageRead> Node { get; }
 
-        /// <summary>The step in which the read was first seen to be done; the greatest value before that, and the least for a guess.</summary>
+        /// <summary>The step that first saw the read done; the greatest value before that, and the least for a guess.</summary>
         public long DoneInStep { get; set; } = long.MinValue;
 
         public bool IsUrgent { get; set; }
@@ -189,13 +192,13 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
         public bool IsOld { get; set; }
 
         /// <summary>The buffer. The store's owner asks for it first.</summary>
-        public Span<byte> Bytes => new(buffer = buffer is null ? (byte*)NativeMemory.Alloc((nuint)Place.Bytes) : buffer, Place.Bytes);
+        public Span<byte> Bytes => new(buffer = buffer is null ? buffers.Take(Place.Bytes) : buffer, Place.Bytes);
 
         public bool TryReadCached() => file.TryReadCached(Place.Offset, Bytes);
 
         public void Release()
         {
-            if (Interlocked.Decrement(ref holders) == 0) NativeMemory.Free(buffer);
+            if (Interlocked.Decrement(ref holders) == 0 && buffer is not null) buffers.Return(buffer, Place.Bytes);
         }
 
         private protected override void Work() => file.Read(Place.Offset, Bytes);

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Gache.Store.Memory;
 
 namespace Gache.Store.Paging;
 
@@ -53,7 +53,7 @@ internal sealed unsafe class PageWrites(Pager pager, ScratchPlaces places)
             foreach (long unit in done.Units)
                 if (unwritten.GetValueOrDefault(unit).Batch == done) unwritten.Remove(unit);
 
-            NativeMemory.Free(done.Buffer);
+            done.Free();
             writing = null;
         }
 
@@ -71,15 +71,15 @@ internal sealed unsafe class PageWrites(Pager pager, ScratchPlaces places)
     {
         writing?.Skip();
         writing?.Finish();
-        if (writing is not null) NativeMemory.Free(writing.Buffer);
-        if (filling is not null) NativeMemory.Free(filling.Buffer);
+        writing?.Free();
+        filling?.Free();
         (filling, writing) = (null, null);
         unwritten.Clear();
     }
 
     private sealed class Batch : PageJob
     {
-        private const int LeastBytes = 64 * 1024;
+        private const int LeastBytes = 2 << 20; // pages that are not touched take no memory
 
         private readonly List<(IScratchFile File, long Offset, int Length)> runs = [];
         private int capacity;
@@ -95,8 +95,12 @@ internal sealed unsafe class PageWrites(Pager pager, ScratchPlaces places)
             int bytes = place.Units * Place.UnitBytes;
             if (Length + bytes > capacity)
             {
-                capacity = Math.Max(Length + bytes, Math.Max(LeastBytes, 2 * capacity));
-                Buffer = (byte*)NativeMemory.Realloc(Buffer, (nuint)capacity);
+                int larger = Math.Max(Length + bytes, LeastBytes);
+                byte* grown = Pages.Take(larger);
+                new ReadOnlySpan<byte>(Buffer, Length).CopyTo(new Span<byte>(grown, Length));
+                Free();
+                Buffer = grown;
+                capacity = larger;
             }
 
             bool isNeighbor = runs.Count > 0 && runs[^1].File == file && runs[^1].Offset + runs[^1].Length == place.Offset;
@@ -107,6 +111,11 @@ internal sealed unsafe class PageWrites(Pager pager, ScratchPlaces places)
             added[^Place.UnitBytes..].Clear();
             Length += bytes;
             return added;
+        }
+
+        public void Free()
+        {
+            if (capacity > 0) Pages.Free(Buffer, capacity);
         }
 
         private protected override void Work()

@@ -183,7 +183,8 @@ public sealed class PagerTests : IDisposable
         disk.Damage();
         Assert.Throws<ScratchFailedException>(() =>
         {
-            for (int i = 0; i < keys; i++) Assert.True(store.TryGet(KeyOf(i), out ValueRef value) && !value.Bytes.ContainsAnyExcept((byte)7));
+            for (int i = 0; i < keys; i++)
+                Assert.True(store.TryGet(KeyOf(i), out ValueRef value) && !value.Bytes.ContainsAnyExcept((byte)7));
         });
         Assert.NotNull(store.Pager.Failure);
     }

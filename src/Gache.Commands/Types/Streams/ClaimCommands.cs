@@ -20,7 +20,8 @@ internal static class ClaimCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XCLAIM", $"{Common} id… {Options}", -6, "transfers idle pending entries to a consumer", KeyAccess.ReadWrite, ClaimNamed, Fast),
+        Row("XCLAIM", $"{Common} id… {Options}", -6, "transfers idle pending entries to a consumer", KeyAccess.ReadWrite,
+            ClaimNamed, Fast),
         Row(
             "XAUTOCLAIM", $"{Common} start [COUNT count] [JUSTID]", -6, "finds idle pending entries, and transfers them to a consumer",
             KeyAccess.ReadWrite, ClaimFound, Fast),

@@ -12,7 +12,8 @@ internal static class StreamCommands
     /// <summary>The rows of all commands on streams.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XADD", $"key [NOMKSTREAM] [{TrimSyntax}] id (field value)…", -5, "appends an entry; `*` generates an id from the current time",
+        Row("XADD", $"key [NOMKSTREAM] [{TrimSyntax}] id (field value)…", -5,
+            "appends an entry; `*` generates an id from the current time",
             Write, Add, Fast),
         Row("XLEN", "key", 2, "returns the number of entries", Read, Length, Fast),
         Row("XRANGE", "key start end [COUNT count]", -4, "returns the entries between two ids", Read, Forwards),
