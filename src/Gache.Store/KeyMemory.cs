@@ -1,5 +1,4 @@
 using Gache.Store.Blocks;
-using Gache.Store.Items;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
 

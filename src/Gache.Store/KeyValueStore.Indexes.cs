@@ -1,6 +1,5 @@
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
-using Gache.Store.Items;
 using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Gache.Store.Time;

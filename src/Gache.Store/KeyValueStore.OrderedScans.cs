@@ -134,7 +134,7 @@ public sealed partial class KeyValueStore
         for (bytes -= record.ValueLength; bytes > 0 && next.TryDequeue(out _, out record); bytes -= record.ValueLength)
             Pager.Values.Load(record, ref loads);
 
-        throw new ColdDataException(loads.Awaited, isOfValue: true);
+        throw new ColdDataException(loads.Awaited!, isOfValue: true);
     }
 
     /// <summary>Moves from a reserved record to the first one that a prefix matches. Returns false if the slot has none.</summary>

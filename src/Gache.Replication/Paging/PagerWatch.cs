@@ -59,8 +59,9 @@ internal sealed class PagerWatch
         store.EndStep();
         if (hasLogged || !store.Pager.IsInUse) return;
         hasLogged = true;
-        if (state.Options.IsDiskInMemory) state.Logger.ExceedsMemoryWithoutDisk(ByteSize.Describe(memoryBytes));
-        else state.Logger.ExceedsMemory(ByteSize.Describe(memoryBytes));
+        string memory = ByteSize.Describe(memoryBytes);
+        if (state.Options.IsDiskInMemory) state.Logger.ExceedsMemoryWithoutDisk(memory);
+        else state.Logger.ExceedsMemory(memory);
     }
 
     /// <summary>Returns the budget of a store with data on disk. The history and the buffers for the disk need the rest.</summary>

@@ -8,8 +8,7 @@ namespace Gache.Replication.Snapshots;
 
 /// <summary>Checks that the files on disk can still be read, while there is another copy in memory or in an older file.</summary>
 /// <remarks>From time to time, all snapshots and the log are read again, slowly. A snapshot is also read before it is sent. The next snapshot repairs
-/// all damage: it is taken from memory, and is due at once. Owned by the step; the background thread reads the files.
-/// Memory has no copy of a cold value. If the damage is in one, that snapshot fails, and <see cref="Overflow.ColdWatch"/> acts.</remarks>
+/// all damage: it is taken from memory, and is due at once. Owned by the step; the background thread reads the files.</remarks>
 internal sealed class KeptFiles(
     SnapshotFolder snapshots, WriteAheadLog log, IBackground background, Action<Action> post, long checkEveryTicks)
 {

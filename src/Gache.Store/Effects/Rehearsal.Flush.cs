@@ -2,7 +2,6 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Flushes;
-using Gache.Store.Items;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Effects;

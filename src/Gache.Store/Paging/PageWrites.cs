@@ -60,7 +60,9 @@ internal sealed unsafe class PageWrites(Pager pager, ScratchPlaces places)
         if (filling is null) return;
         if (writing is null)
         {
-            (writing, filling, WrittenBytes) = (filling, null, WrittenBytes + filling.Length);
+            WrittenBytes += filling.Length;
+            writing = filling;
+            filling = null;
             pager.Run(writing.Run);
         }
 

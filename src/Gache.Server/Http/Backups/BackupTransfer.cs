@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Log.Files;
-using Gache.Node.Problems;
 using Gache.Node.Saves;
 using Gache.Replication;
 using Gache.Replication.Node;
