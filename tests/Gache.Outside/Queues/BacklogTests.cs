@@ -25,6 +25,7 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.Sessions, Explicit = true)]
     [InlineData(BacklogLimit.None, Explicit = true)]
+    [InlineData(BacklogLimit.Overflow, Explicit = true)]
     public async Task Sidekiq_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = Path.Combine(Sources, "sidekiq/backlog.rb");
@@ -45,6 +46,7 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.Sessions)]
     [InlineData(BacklogLimit.None, Explicit = true)]
+    [InlineData(BacklogLimit.Overflow, Explicit = true)]
     public async Task Celery_recovers_from_a_backlog(BacklogLimit limit)
     {
         const int Workers = 4;
@@ -66,6 +68,7 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.Sessions, Explicit = true)]
     [InlineData(BacklogLimit.None, Explicit = true)]
+    [InlineData(BacklogLimit.Overflow, Explicit = true)]
     public async Task BullMQ_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = Path.Combine(Sources, "bullmq/backlog.js");
@@ -104,6 +107,7 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.Sessions, Explicit = true)]
     [InlineData(BacklogLimit.None, Explicit = true)]
+    [InlineData(BacklogLimit.Overflow, Explicit = true)]
     public async Task Hangfire_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = ServerBinary.BuiltWithThis("tests/programs/Gache.RedisLibraries", "Gache.RedisLibraries");

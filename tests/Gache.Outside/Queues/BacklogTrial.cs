@@ -38,7 +38,9 @@ internal sealed class BacklogTrial : IAsyncDisposable
 
     private Node Follower { get; }
 
-    private int Jobs => limit == BacklogLimit.None ? JobsWithoutLimit : JobsAtLimit;
+    private bool MeetsLimit => limit is not (BacklogLimit.None or BacklogLimit.Overflow);
+
+    private int Jobs => MeetsLimit ? JobsAtLimit : JobsWithoutLimit;
 
     private TimeSpan StepTimeout => Wait.Deadline + TimeSpan.FromMilliseconds(30L * Jobs);
 
@@ -50,8 +52,13 @@ internal sealed class BacklogTrial : IAsyncDisposable
     {
         Assert.True(JobsWithoutLimit > 0 && JobsWithoutLimit % 10 == 0, "GACHE_BACKLOG_JOBS must be a multiple of 10");
         if (limit is BacklogLimit.Quota or BacklogLimit.Sessions) return await StartAsApplicationAsync(name, limit, program);
-        string[] options = limit == BacklogLimit.None ? [] : ["--max-memory", "32MiB", .. Shard.Steady];
-        if (limit == BacklogLimit.Disk) options = [.. options, "--overflow", FullBacklog.Queue];
+        string[] options = limit switch
+        {
+            BacklogLimit.None => [],
+            BacklogLimit.Overflow => ["--max-memory", "16MiB", "--overflow", .. Shard.Steady],
+            BacklogLimit.Disk => ["--max-memory", "32MiB", "--overflow", FullBacklog.Queue, .. Shard.Steady],
+            _ => ["--max-memory", "32MiB", .. Shard.Steady],
+        };
         Shard shard = await Shard.StartAsync(2, options);
         var follower = new Node("node3", shard.Folder["node3"], shard.First.Api, options) { From = shard.Folder.Path };
         var trial = new BacklogTrial(name, program, limit, shard, follower);
@@ -80,8 +87,8 @@ internal sealed class BacklogTrial : IAsyncDisposable
 
     public async Task FillAsync()
     {
-        await RunAsync("fill", limit == BacklogLimit.None ? KillOnRequestAsync : static _ => Task.CompletedTask);
-        if (limit != BacklogLimit.None) full = await FullBacklog.StartAsync(Follower, limit, password);
+        await RunAsync("fill", MeetsLimit ? static _ => Task.CompletedTask : KillOnRequestAsync);
+        if (MeetsLimit) full = await FullBacklog.StartAsync(Follower, limit, password);
         journal.Refresh();
         Assert.Equal(0, journal.Done);
         await File.WriteAllTextAsync(shard.Folder["hold"], "");

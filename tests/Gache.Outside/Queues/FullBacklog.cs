@@ -9,6 +9,9 @@ public enum BacklogLimit
     /// <summary>The nodes have their default limits.</summary>
     None,
 
+    /// <summary>The nodes have little memory, and most jobs go to disk (P21).</summary>
+    Overflow,
+
     /// <summary>Small jobs have filled the memory.</summary>
     Memory,
 
