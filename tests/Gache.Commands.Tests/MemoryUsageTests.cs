@@ -1,3 +1,4 @@
+using Gache.Store;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -34,6 +35,7 @@ public sealed class MemoryUsageTests
                 foreach (string line in lines) keys.Ask([.. line.Split(' ').Select(word => Expand(word, key, round))]);
 
             reported += long.Parse(keys.Ask("MEMORY", "USAGE", key)[1..], null);
+            if (keys.Ask("TTL", key) != ":-1") reported -= KeyMemory.OfOrder(keyBytes); // limits count it, but it takes no memory
         }
 
         Assert.InRange(reported / (double)(keys.Store.Bytes - empty), 0.8, 1.2);

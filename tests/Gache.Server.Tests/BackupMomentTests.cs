@@ -165,7 +165,7 @@ public sealed class BackupMomentTests : IDisposable
             Shard = shard,
             LeaderApi = api,
             Members = [new MemberStatus(MemoryShard.Node, "127.0.0.1:7001", api, "leader", 0, true)],
-            MaxStoreBytes = SmallMemoryBytes,
+            MaxMemoryBytes = SmallMemoryBytes,
             FreeDiskBytes = 1L << 40,
         };
         return node;

@@ -63,6 +63,7 @@ public sealed class CollectionLimitsTests : IDisposable
         Assert.Equal(working, RunFull(usedReserve: usedReserve, command: keys =>
         {
             using MoveScope move = keys.BeginMove();
+            keys.NoteMovedItems();
             Open(keys, Taken).Append(1);
         }));
     }
