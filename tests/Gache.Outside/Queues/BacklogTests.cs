@@ -74,6 +74,7 @@ public sealed class BacklogTests
         string program = Path.Combine(Sources, "bullmq/backlog.js");
         await using BacklogTrial trial = await BacklogTrial.StartAsync("BullMQ", limit, "node", program);
         trial.Variables["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "bullmq"));
+        if (limit == BacklogLimit.Overflow) trial.Variables["IS_ON_DISK"] = "1"; // one script cannot read all jobs in its time
         trial.StartWorker("node", program, "work");
         await trial.PauseAsync();
         await trial.FillAsync();

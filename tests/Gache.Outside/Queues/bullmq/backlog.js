@@ -62,8 +62,12 @@ const steps = {
     await schedule(JOBS, 2 * JOBS, 86_400_000)
     assert.equal(await queue.getDelayedCount(), JOBS)
     console.log('kill the leader')
-    await queue.drain(true) // one script deletes all delayed jobs
-    assert.equal((await queue.clean(0, 0, 'completed')).length, JOBS)
+    if (process.env.IS_ON_DISK) {
+      for (const state of ['delayed', 'completed']) while ((await queue.clean(0, BATCH, state)).length > 0);
+    } else {
+      await queue.drain(true) // one script deletes all delayed jobs
+      assert.equal((await queue.clean(0, 0, 'completed')).length, JOBS)
+    }
     assert.equal(await queue.getJobCountByTypes(), 0)
     await queue.obliterate()
   },
