@@ -372,6 +372,9 @@ internal sealed class StatusSource(
         }
 
         (string kind, string option) = space.Data.SeparateBytes is null ? ("memory", "--max-memory") : ("data", "--max-data");
+        string cure = space.Data is { SeparateBytes: null, IsPaged: true }
+            ? $"Delete keys, keep cold data on disk with CONFIG SET overflow yes, or raise {option} with CONFIG SET maxmemory"
+            : $"Delete keys, or raise {option} with CONFIG SET maxmemory";
         string limit = $"{kind} limit of {ByteSize.Describe(shard.LimitBytes)}";
         string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
         string ofIndexes = store.Indexes?.Bytes is > 0 and long bytes ? $"Search indexes use {ByteSize.Describe(bytes)}. " : "";
@@ -380,10 +383,10 @@ internal sealed class StatusSource(
             ? new Alarm(
                 AlarmCode.MemoryFull,
                 $"writes are refused now if they grow the largest keys: the store has reached its {limit}. "
-                + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise {option} with CONFIG SET maxmemory")
+                + $"{ofCache}{ofIndexes}Reads and deletes still work. {cure}")
             : new Alarm(
                 AlarmCode.MemoryLow,
                 $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its {limit}. "
-                + $"{ofIndexes}Writes will fail at the limit. Delete keys, or raise {option} with CONFIG SET maxmemory");
+                + $"{ofIndexes}Writes will fail at the limit. {cure}");
     }
 }

@@ -40,6 +40,7 @@ public sealed class OptionsTests
     [InlineData("all", "--overflow", "--max-memory", "1GiB")]
     [InlineData("all", "-p", "8001", "--overflow=Yes")]
     [InlineData(null, "--overflow", "off")]
+    [InlineData(null, "--overflow", "Disabled")]
     [InlineData(null, "--overflow=none")]
     [InlineData("db0/bull:*,db2/*", "--overflow", "bull:", "--overflow", "db2")]
     public void Overflow_is_a_switch_that_still_takes_a_list(string? keys, params string[] args) =>

@@ -87,6 +87,7 @@ internal static class ConfigTable
         long memoryBytes = values.MaxStoreBytes ?? status?.MaxMemoryBytes ?? 0;
         long dataBytes = values.MaxDataBytes > 0 ? values.MaxDataBytes.Value : hasDataLimit ? status?.MaxStoreBytes ?? 0 : memoryBytes;
         values = values with { MaxStoreBytes = memoryBytes, MaxDataBytes = dataBytes };
+        values = values with { Overflow = values.Overflow ?? ClusterOption.OverflowIn(server.Live.Known.Cluster) }; // it may be kept
         foreach (SettingRow row in SettingTable.Rows.Where(row => mayObserve || !row.NeedsObserve).Concat(Tunings(server.Live.Known)))
         {
             foreach (string name in row.Names)

@@ -101,8 +101,8 @@ public sealed class CacheKeys
     {
         error = null;
         string word = TypedText.Clean(list).ToLowerInvariant();
-        if (word is "true" or "yes" or "on" or "1") return All;
-        if (word is "false" or "no" or "off" or "0") return null;
+        if (word is "true" or "yes" or "on" or "1" or "enabled") return All;
+        if (word is "false" or "no" or "off" or "0" or "disabled") return null;
         CacheKeys? keys = ParseTyped(list, out error);
         bool isPolicy = keys is { NeedExpiry: true } || error is AllKeysError or VolatileError or SettingError;
         bool hasStraySigns = keys?.text.AsSpan().ContainsAny(StraySigns) is true;

@@ -43,6 +43,8 @@ public sealed class BeyondMemoryTests
         await restored.StartReadyAsync();
         await HasMostOnDiskAsync(restored);
         await DrainAsync(restored, 0, 10 * Batch);
+        using var admin = new RedisCaller(restored);
+        Assert.Equal(["[\"overflow\" \"yes\"]"], await admin.RepeatAsync("CONFIG GET overflow"));
 
         async Task RunAsync(params string[] arguments)
         {
