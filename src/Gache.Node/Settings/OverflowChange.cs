@@ -42,7 +42,8 @@ internal sealed class OverflowChange
         if (router.Cluster?.Unreachable().Count > 0) return "a shard that may have a backlog does not answer";
         NodeReply[] replies = await nodes.AskAsync(NodeQuestion.OverflowFits, default, AllNodes.Timeout / 2).ConfigureAwait(false);
         return replies.Where(static reply => reply.Body.Span is not [1])
-            .Select(static reply => $"the data may not fit into the memory of the node at {reply.Node}, unless it is below {Limit.NearPercent} % of that")
+            .Select(static reply =>
+                $"the data may not fit into the memory of the node at {reply.Node}, unless it is below {Limit.NearPercent} % of that")
             .FirstOrDefault();
     }
 
