@@ -18,6 +18,9 @@ public readonly record struct Invocation(CommandRow Row, RespArgs Args)
 
     /// <summary>Returns the stored key that an argument names.</summary>
     public ReadOnlyMemory<byte> KeyAt(int index) => Databases.KeyOf(Database, Args[index]);
+
+    /// <summary>The owner of the database.</summary>
+    public Scope Scope => Scope.OfDatabase(Database);
 }
 
 /// <summary>A key that a client watches.</summary>
@@ -59,7 +62,7 @@ public sealed class CommandCall
         }
 
         (Bytes, IsOnOneSlot) = (bytes, IsOnOneSlot && NamesOneSlot);
-        if (Slot < 0 && commands is [var first, ..]) Slot = first.Row.SlotWithoutKeys?.Invoke(first.Args) ?? 0;
+        if (Slot < 0 && commands is [var first, ..]) Slot = first.Row.SlotWithoutKeys?.Invoke(first) ?? first.Scope.Slot ?? 0;
     }
 
     /// <summary>The commands.</summary>

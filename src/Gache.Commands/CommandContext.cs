@@ -38,6 +38,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>The application of that database, which also has the command's channels; 0 for ordinary users.</summary>
     public int Application => Databases.ApplicationOf(Keys.Database);
 
+    /// <summary>The owner of the command's database.</summary>
+    public Scope Scope => Scope.OfDatabase(Keys.Database);
+
     /// <summary>Takes the reply.</summary>
     public RespWriter Reply => reply;
 

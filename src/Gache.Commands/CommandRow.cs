@@ -46,7 +46,7 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
     public Func<RespArgs, Reach>? ReachOf { get; init; }
 
     /// <summary>Returns the slot of a call that names no key; null for slot 0.</summary>
-    public Func<RespArgs, int>? SlotWithoutKeys { get; init; }
+    public Func<Invocation, int>? SlotWithoutKeys { get; init; }
 
     /// <summary>Lets the command wait while its reply is null; null if it never does.</summary>
     public Blocking? Blocking { get; init; }

@@ -37,7 +37,7 @@ public static class Imports
         Access = KeyAccess.ReadWrite,
         AccessOf = static args => args.Is(1, "STATE"u8) || args.Is(1, "LIST"u8) ? KeyAccess.Read : KeyAccess.ReadWrite,
         ReachOf = static _ => Reach.Shard,
-        SlotWithoutKeys = static args => SlotOf(args) ?? 0,
+        SlotWithoutKeys = static command => SlotOf(command.Args) ?? 0,
         Traits = CommandTraits.Dangerous,
         Run = Execute,
     };

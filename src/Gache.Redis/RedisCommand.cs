@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Redis.Acl;
 
 namespace Gache.Redis;
 
@@ -32,8 +33,8 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>True if ACL rules do not apply. In Redis they belong to a server, and not to its Sentinels.</summary>
     public bool IgnoresRules { get; init; }
 
-    /// <summary>True if applications may send all its subcommands. See <see cref="Acl.ApplicationCommands"/>.</summary>
-    public bool IsForApplications { get; init; }
+    /// <summary>Whether applications may send the command.</summary>
+    public required ApplicationUse Applications { get; init; }
 
     /// <summary>The subcommands that are for operators, if not all are.</summary>
     public string[] AdminSubcommands { get; init; } = [];

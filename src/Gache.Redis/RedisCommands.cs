@@ -1,5 +1,4 @@
 using Gache.Commands;
-using Gache.Redis.Acl;
 using Gache.Redis.Admin;
 using Gache.Redis.Cluster;
 using Gache.Redis.Connections;
@@ -8,6 +7,7 @@ using Gache.Redis.PubSub;
 using Gache.Redis.Scripts;
 using Gache.Redis.Search;
 using Gache.Redis.Transactions;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis;
 
@@ -17,15 +17,14 @@ internal static class RedisCommands
     /// <summary>The commands, in the order of the manual.</summary>
     public static IReadOnlyList<RedisCommand> All { get; } =
     [
-        .. CommandTable.All.Select(static row => new RedisCommand(row))
+        .. CommandTable.All.Select(OnKeys)
             .Concat([.. ScanCommands.All, .. FlushCommands.All, .. TransactionCommands.All, ScriptCommand.Row, FunctionCommand.Row])
             .Concat([.. SearchCommands.All, SearchSettings.Command, .. SubscribeCommands.All, .. ClusterCommands.All])
-            .Append(new RedisCommand(Imports.Row) { NeedsInManual = "`--read ''`, `--write ''`" })
+            .Append(new RedisCommand(Imports.Row) { Applications = NotForApplications, NeedsInManual = "`--read ''`, `--write ''`" })
             .Concat(ConnectionCommands.All)
             .Concat(ServerCommands.All)
             .Concat(Dumps.SyncCommands.All)
             .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i })
-            .Select(ApplicationCommands.Mark)
             .Select(LocalPubSub.AddTo),
     ];
 
@@ -37,4 +36,8 @@ internal static class RedisCommands
 
     /// <summary>Returns the error for a subcommand that gache does not have.</summary>
     public static RespError UnknownSubcommand(in RespArgs args) => Find(args.Span(0))!.UnknownSubcommand(args);
+
+    /// <summary>A command's function reaches keys and channels only through the database of its caller.</summary>
+    private static RedisCommand OnKeys(CommandRow row) =>
+        new(row) { Applications = row.Script == ScriptArgument.Function ? NotForApplications : ForApplications };
 }

@@ -7,7 +7,9 @@ namespace Gache.Store;
 /// <remarks>
 /// The databases 0 to 15 are those of ordinary users, and N has the prefix <c>\0gache/N/</c>. The application
 /// with the id A has the databases A × 16 to A × 16 + 15, and its clients see them as 0 to 15. Their prefix is <c>\0gache/</c> and the
-/// database in three bytes of seven bits, each with its top bit set. So no prefix has a brace or a sign of a pattern.
+/// database in three bytes of seven bits, each with its top bit set. So such a prefix has no brace, and the keys are spread.
+/// An application whose id has <see cref="OneSlotFlag"/> has all its keys in one slot. Its prefix is <c>\0gache/</c>, a <c>{tag}</c> with
+/// its serial number in three such bytes, and one such byte for the number of the database. No prefix has a sign of a pattern.
 /// A name is a key as a client of one database sees it. The prefix counts for the key's length, and for its slot.
 /// </remarks>
 public static class Databases
@@ -18,11 +20,19 @@ public static class Databases
     /// <summary>Stands for the database of a key that belongs to gache itself.</summary>
     public const int None = -1;
 
+    /// <summary>The highest serial number of an application. Each new application gets a higher one than all before it.</summary>
+    public const int MaxSerial = (1 << 21) / Count - 1;
+
+    /// <summary>The id of an application is its serial number, plus this flag if all its keys are in one slot.</summary>
+    public const int OneSlotFlag = MaxSerial + 1;
+
     /// <summary>The highest id of an application. The id 0 stands for the ordinary users.</summary>
-    public const int MaxApplication = (1 << 21) / Count - 1;
+    public const int MaxApplication = OneSlotFlag + MaxSerial;
 
     private const byte TopBit = 0x80;
     private const byte WideMark = byte.MaxValue;
+    private const int WideBytes = 3;
+    private const int TaggedBytes = 6;
 
     private static readonly byte[][] Prefixes =
     [
@@ -41,6 +51,14 @@ public static class Databases
 
     /// <summary>Returns the id of a stored key's application: 0 for ordinary keys, and <see cref="None"/> for gache's own.</summary>
     public static int ApplicationOf(ReadOnlySpan<byte> key) => ApplicationOf(Of(key));
+
+    /// <summary>Returns the serial number in the id of an application.</summary>
+    public static int SerialOf(int application) => application & MaxSerial;
+
+    /// <summary>Returns the slot of all keys of an application; null if they are spread, or for 0.</summary>
+    public static int? SlotOfApplication(int application) => application < OneSlotFlag
+        ? null
+        : Slot.Of([Part(SerialOf(application), 14), Part(application, 7), Part(application, 0)]);
 
     /// <summary>Returns the number from 0 to 15 by which its clients know a database.</summary>
     public static int NumberOf(int database) => database % Count;
@@ -62,7 +80,8 @@ public static class Databases
         : WideKeyOf(database, name.Span);
 
     /// <summary>Returns the slot of a name's key.</summary>
-    public static int SlotOf(int database, ReadOnlyMemory<byte> name) => Slot.Of(KeyOf(database, name).Span);
+    public static int SlotOf(int database, ReadOnlyMemory<byte> name) =>
+        SlotOfApplication(database / Count) ?? Slot.Of(KeyOf(database, name).Span);
 
     /// <summary>Returns the database of a stored key, or <see cref="None"/>.</summary>
     public static int Of(ReadOnlySpan<byte> key) => !ReservedKeys.IsReserved(key) ? 0 : key[ReservedKeys.Prefix.Length..] switch
@@ -70,7 +89,11 @@ public static class Databases
         [>= (byte)'1' and <= (byte)'9' and var digit, (byte)'/', ..] => digit - '0',
         [(byte)'1', >= (byte)'0' and <= (byte)'5' and var digit, (byte)'/', ..] => 10 + digit - '0',
         [>= TopBit and var high, >= TopBit and var middle, >= TopBit and var low, ..] =>
-            (((high - TopBit) << 14) | ((middle - TopBit) << 7) | (low - TopBit)) is var wide and >= Count ? wide : None,
+            Join(high, middle, low) is var wide and >= Count ? wide : None,
+        [(byte)'{', >= TopBit and var high, >= TopBit and var middle, >= TopBit and var low, (byte)'}', >= TopBit and var number, ..] =>
+            Join(high, middle, low) is var serial and > 0 and <= MaxSerial && number < TopBit + Count
+                ? Of(OneSlotFlag + serial, number - TopBit)
+                : None,
         _ => None,
     };
 
@@ -95,14 +118,23 @@ public static class Databases
         return wide >= Count && wide / Count <= MaxApplication ? (int)wide : None;
     }
 
-    private static int PrefixBytesOf(int database) => database < Count ? Prefixes[database].Length : ReservedKeys.Prefix.Length + 3;
+    private static int PrefixBytesOf(int database) => database < Count
+        ? Prefixes[database].Length
+        : ReservedKeys.Prefix.Length + (database / Count < OneSlotFlag ? WideBytes : TaggedBytes);
 
     private static byte[] WideKeyOf(int database, ReadOnlySpan<byte> name)
     {
         // With single bytes between the spans, the compiler would build a list, and allocate four times for each key.
-        ReadOnlySpan<byte> number = [(byte)(TopBit | (database >> 14)), (byte)(TopBit | (database >> 7)), (byte)(TopBit | database)];
+        int serial = SerialOf(database / Count);
+        ReadOnlySpan<byte> number = database / Count < OneSlotFlag
+            ? [Part(database, 14), Part(database, 7), Part(database, 0)]
+            : [(byte)'{', Part(serial, 14), Part(serial, 7), Part(serial, 0), (byte)'}', Part(NumberOf(database), 0)];
         return [.. ReservedKeys.Prefix, .. number, .. name];
     }
+
+    private static byte Part(int number, int shift) => (byte)(TopBit | (number >> shift));
+
+    private static int Join(byte high, byte middle, byte low) => ((high - TopBit) << 14) | ((middle - TopBit) << 7) | (low - TopBit);
 
     private static byte[] Digits(int number) => number < 10 ? [(byte)('0' + number)] : [(byte)'1', (byte)('0' + number - 10)];
 }

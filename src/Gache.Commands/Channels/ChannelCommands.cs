@@ -26,7 +26,7 @@ internal static class ChannelCommands
             Access = KeyAccess.Write,
             Traits = CommandTraits.Fast,
             ReachOf = static _ => Reach.FirstSlot,
-            SlotWithoutKeys = static args => Slot.Of(args.Span(1)),
+            SlotWithoutKeys = static command => command.Scope.Slot ?? Slot.Of(command.Args.Span(1)),
             Run = (context, in args) => Publish(context, args, kind),
         };
 

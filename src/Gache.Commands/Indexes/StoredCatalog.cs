@@ -95,7 +95,7 @@ public sealed class StoredCatalog
 
     /// <summary>Returns the row of a command whose first argument is a slot.</summary>
     internal static CommandRow Row(string name, int arity, KeyAccess access, CommandFunction run) =>
-        StoredScripts.Row(name, arity, access, run) with { SlotWithoutKeys = static args => SlotOf(args) };
+        StoredScripts.Row(name, arity, access, run) with { SlotWithoutKeys = static command => SlotOf(command.Args) };
 
     /// <summary>Encodes a slot or a version as an argument.</summary>
     internal static byte[] BytesOf(long number)

@@ -54,7 +54,7 @@ public static class ShardFlushCommand
     private static CommandRow RowOf(string name, KeyAccess access, CommandFunction run) => new(name, CommandGroup.Keys, "", 2, "")
     {
         Access = access, ReachOf = static _ => Reach.Shard, Run = run,
-        SlotWithoutKeys = static args => DatabaseFlush.Parse(args.Span(1))?.Slots.Slots.First() ?? -1,
+        SlotWithoutKeys = static command => DatabaseFlush.Parse(command.Args.Span(1))?.Slots.Slots.First() ?? -1,
     };
 
     private static void Flush(CommandContext context, in RespArgs args)

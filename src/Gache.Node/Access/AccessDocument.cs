@@ -46,9 +46,13 @@ internal sealed class AccessDocument
     /// <summary>Stores <see cref="PasswordRules"/> as a user that is off. So it is signed like a user.</summary>
     private const string PasswordEntry = "default (requirepass)"; // no user's name has a space
 
+    /// <summary>Begins the name of an application that 0.8.0 must not log in. That version keeps it as a user without rights.</summary>
+    private const string NewerApplicationEntry = "newer application ";
+
     private const string WrapperId = "rules";
     private const string WrapperPrefix = "level6$";
     private const string ApplicationPrefix = "level10$";
+    private const string NewerApplicationPrefix = "level11$";
 
     private readonly SortedDictionary<int, Application> applications = [];
 
@@ -58,7 +62,7 @@ internal sealed class AccessDocument
         : this(users, number)
     {
         foreach (Application one in all) applications[one.Id] = one;
-        LastApplicationId = Math.Max(lastId, applications.Keys.LastOrDefault());
+        LastApplicationId = applications.Keys.Append(lastId).Max(Databases.SerialOf);
     }
 
     /// <summary>
@@ -75,7 +79,7 @@ internal sealed class AccessDocument
     /// <summary>The applications, in the order of their ids. They are no users, and no list of users has them.</summary>
     public IReadOnlyCollection<Application> Applications => applications.Values;
 
-    /// <summary>The highest id that an application has ever had; 0 if there never was one.</summary>
+    /// <summary>The highest serial number that an application has ever had; 0 if there never was one.</summary>
     public int LastApplicationId { get; }
 
     /// <summary>True if a user has ACL rules or passwords. The open user <c>default</c> of a lone node does not count.</summary>
@@ -104,9 +108,10 @@ internal sealed class AccessDocument
     public AccessDocument WithLost(IReadOnlyCollection<Application> found, int lastId)
     {
         IEnumerable<Application> lost = found
-            .Where(one => one.Id > LastApplicationId && FindApplication(one.Name) is null && !Users.ContainsKey(one.Name))
+            .Where(one => Databases.SerialOf(one.Id) > LastApplicationId)
+            .Where(one => FindApplication(one.Name) is null && !Users.ContainsKey(one.Name))
             .Select(static one => one with { PasswordHashes = [] });
-        int last = found.Select(static one => one.Id).Append(lastId).Append(LastApplicationId).Max();
+        int last = found.Select(static one => one.Id).Append(lastId).Append(LastApplicationId).Max(Databases.SerialOf);
         return new(SortedUsers, Number, Applications.Concat(lost), last) { PasswordRules = PasswordRules };
     }
 
@@ -239,7 +244,7 @@ internal sealed class AccessDocument
             {
                 AccessUser user = ReadUser(entry.Value);
                 if (Application.IdIn(entry.Name) is { } id) lastId = Math.Max(lastId, id);
-                else read[entry.Name] = Unwrap(user);
+                else if (!entry.Name.StartsWith(NewerApplicationEntry, StringComparison.Ordinal)) read[entry.Name] = Unwrap(user);
                 if (!read.ContainsKey(entry.Name) && UnwrapApplication(user) is { } application) applications.Add(application);
             }
 
@@ -269,10 +274,18 @@ internal sealed class AccessDocument
             WriteUser(json, user.UsesAcl ? Wrap(WrapperPrefix, inner => WriteUser(inner, user)) : user);
         }
 
-        foreach (int id in applications.Keys.Append(LastApplicationId).Distinct().Where(static id => id > 0))
+        foreach (Application one in Applications.Where(static one => one.NeedsLevel11))
+        {
+            json.WritePropertyName(string.Create(CultureInfo.InvariantCulture, $"{NewerApplicationEntry}{one.Id}"));
+            WriteUser(json, Wrap(NewerApplicationPrefix, one.Write));
+        }
+
+        IEnumerable<int> ids = Applications.Where(static one => !one.NeedsLevel11).Select(static one => one.Id);
+        foreach (int id in ids.Append(LastApplicationId).Distinct().Where(static id => id > 0))
         {
             json.WritePropertyName(Application.EntryOf(id));
-            WriteUser(json, FindApplication(id) is { } application ? Wrap(ApplicationPrefix, application.Write) : AccessUser.Nobody);
+            Application? one = FindApplication(id);
+            WriteUser(json, one is { NeedsLevel11: false } ? Wrap(ApplicationPrefix, one.Write) : AccessUser.Nobody);
         }
 
         json.WriteEndObject();
@@ -287,8 +300,9 @@ internal sealed class AccessDocument
     private static Application? UnwrapApplication(AccessUser outer)
     {
         if (outer.Tokens.GetValueOrDefault(WrapperId)?.Hash is not { } text) return null;
-        if (!text.StartsWith(ApplicationPrefix, StringComparison.Ordinal)) return null;
-        using var inner = JsonDocument.Parse(text.AsMemory(ApplicationPrefix.Length));
+        string prefix = text[..(text.IndexOf('$', StringComparison.Ordinal) + 1)];
+        if (prefix is not (ApplicationPrefix or NewerApplicationPrefix)) return null;
+        using var inner = JsonDocument.Parse(text.AsMemory(prefix.Length));
         return Application.Read(inner.RootElement);
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Gache.Primitives.Keys;
+using Gache.Store;
 using Gache.Store.Settings;
 
 namespace Gache.Node.Access;
@@ -36,6 +37,12 @@ internal sealed record Application(ApplicationOptions Options)
 
     /// <summary>True from the beginning of its removal until all its keys are deleted. It has no password then.</summary>
     public bool IsRemoved { get; init; }
+
+    /// <summary>The slot of all its keys; null if they are spread.</summary>
+    public int? Slot => Databases.SlotOfApplication(Id);
+
+    /// <summary>True if a node of 0.8.0 would serve it wrongly, and so must find no login for it.</summary>
+    public bool NeedsLevel11 => Slot is not null;
 
     /// <summary>Returns true if an application may have this name. It needs no escapes in a URL.</summary>
     public static bool IsName(string name) =>

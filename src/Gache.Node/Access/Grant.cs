@@ -73,6 +73,9 @@ internal sealed class Grant
     /// <summary>The id of the application whose login this is; 0 for a user. Its rights count only in its own databases.</summary>
     public int Application { get; init; }
 
+    /// <summary>The owner of the keys and channels that the login reaches.</summary>
+    public Scope Scope => Scope.Of(Application);
+
     /// <summary>True if the client has no login.</summary>
     public bool IsAnonymous => Name == AccessDocument.Anyone;
 

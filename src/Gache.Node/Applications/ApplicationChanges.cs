@@ -10,6 +10,7 @@ using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Scans;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
@@ -45,7 +46,7 @@ internal sealed class ApplicationChanges(
 
     /// <summary>Returns the setting that brings the applications of a document to the shards; null if it would be too large.</summary>
     /// <param name="document">The document.</param>
-    /// <param name="namesRemoved">False below <see cref="Store.Commands.FeatureGates.RemovedApplications"/>.</param>
+    /// <param name="namesRemoved">False below <see cref="FeatureGates.RemovedApplications"/>.</param>
     public static ClusterSettings? SettingOf(AccessDocument document, bool namesRemoved)
     {
         int[] removing = [.. document.Applications.Where(static one => one.IsRemoved).Select(static one => one.Id)];
@@ -62,12 +63,14 @@ internal sealed class ApplicationChanges(
     /// <param name="name">The name.</param>
     /// <param name="password">The password, if the application has none yet.</param>
     /// <param name="configure">Sets the options.</param>
-    public async Task<ChangedApplication> AddAsync(Operator caller, string name, string password, Func<Application, Application> configure)
+    /// <param name="spreads">True to spread its keys over the slots, and false for one slot. Null takes one slot if all shards can.</param>
+    public async Task<ChangedApplication> AddAsync(
+        Operator caller, string name, string password, Func<Application, Application> configure, bool? spreads = null)
     {
         if (WhyNoneCanBeAdded() is { } obstacle) return new(null, obstacle);
 
         // The shards may outlive the document. They then still know its applications, or at least have their keys.
-        int lastUsedId = (await usage.OfClusterAsync().ConfigureAwait(false)).Keys.DefaultIfEmpty().Max();
+        int lastUsedId = (await usage.OfClusterAsync().ConfigureAwait(false)).Keys.DefaultIfEmpty().Max(Databases.SerialOf);
         Application[] known = [.. live.Applications.All.Select(static one => new Application(one))];
         return await StoreAsync(caller, Add, document => document.WithLost(known, lastUsedId)).ConfigureAwait(false);
 
@@ -80,10 +83,18 @@ internal sealed class ApplicationChanges(
                 return Refuse($"the application '{namesake.Name}' exists. Choose a name that differs in more than upper and lower case");
             if (present is null && document.Applications.Count >= Application.MaxCount)
                 return Refuse($"a cluster can have at most {Application.MaxCount} applications");
-            if (present is null && document.LastApplicationId >= Databases.MaxApplication)
-                return Refuse($"this cluster has used all {Databases.MaxApplication} ids of applications");
+            if (present is not null && spreads == present.Slot.HasValue)
+                return Refuse($"'{name}' {(spreads is true ? "is in one slot" : "is spread")}, which cannot be changed. Copy it to a new one");
+            bool mayUseOneSlot = router.LowestFeatureLevel(shard()) >= FeatureGates.OneSlotApplications;
+            if (present is null && spreads is false && !mayUseOneSlot)
+                return Refuse("an application in one slot needs a newer feature level. Run gache cluster upgrade first");
+            int? id = present?.Id
+                ?? (spreads is not true && mayUseOneSlot ? ApplicationPlaces.ChooseId(document, router.Cluster)
+                    : document.LastApplicationId < Databases.MaxSerial ? document.LastApplicationId + 1
+                    : null);
+            if (id is null) return Refuse($"this cluster has used all {Databases.MaxSerial} ids of applications");
 
-            Application next = configure(present ?? new Application(new(document.LastApplicationId + 1, name)));
+            Application next = configure(present ?? new Application(new(id.Value, name)));
             if (present is not { PasswordHashes.Count: > 0 })
                 return new(next with { PasswordHashes = [AccessRules.HashOf(password)] }, null);
 

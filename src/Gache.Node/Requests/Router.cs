@@ -206,6 +206,16 @@ internal sealed class Router
     /// <summary>Returns the last of the slots from this one on that have the same owner, as far as is known.</summary>
     public int LastLike(int slot) => Cluster?.Map.LastLike(slot) ?? Slot.Count - 1;
 
+    /// <summary>Returns the lowest feature level of the shards that own slots, as far as this node knows them.</summary>
+    /// <param name="own">This node's shard, or null while the node starts.</param>
+    public uint LowestFeatureLevel(IShard? own)
+    {
+        uint here = own?.Status.FeatureLevel ?? 0;
+        if (Cluster is not { } cluster) return here;
+        IEnumerable<ShardId> owners = cluster.Map.OwnersOf(0, Slot.Count - 1).Where(static shard => !shard.IsNone);
+        return owners.Select(shard => shard == own?.Status.Shard ? here : cluster.LevelOf(shard)).DefaultIfEmpty(here).Min();
+    }
+
     /// <summary>Returns the node of the cluster or of this node's shard with this API address; null if it cannot be called.</summary>
     public ClusterPeer? NodeAt(string api) => PeerAt(api) ?? MemberAt(api);
 

@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Acl;
 
@@ -19,6 +20,7 @@ internal static class AclCommands
             + "\\| SAVE \\| LOAD \\| CAT [category] \\| GENPASS [bits] \\| WHOAMI",
         -2, "shows and changes [users](users.md); all subcommands except CAT, GENPASS and WHOAMI need `--admin`")
     {
+        Applications = Only("CAT", "GENPASS", "WHOAMI"),
         AdminSubcommands = ["SETUSER", "GETUSER", "DELUSER", "LIST", "USERS", "DRYRUN", "LOG", "SAVE", "LOAD"],
 
         // So a late change has an unknown outcome, and a client that takes its own rights away still gets the reply.

@@ -61,6 +61,9 @@ internal sealed class RedisLogin(
     /// <summary>The id of the application that the client has logged in as, also after that login has ended; 0 for a user.</summary>
     public int Application => login?.Application ?? 0;
 
+    /// <summary>The owner of the keys and channels that the client reaches, also after its login has ended.</summary>
+    public Scope Scope => Scope.Of(Application);
+
     /// <summary>The user or the application, as a text that no other one has.</summary>
     public string Owner => Application == 0 ? User : Node.Access.Application.EntryOf(Application);
 
@@ -218,7 +221,7 @@ internal sealed class RedisLogin(
         Rights needs = command.NeedsWith(args);
         if (grant.Application != 0 && !command.IsForAll)
         {
-            error = ApplicationCommands.ErrorOf(command, args, grant.Name);
+            error = command.Applications.ErrorOf(command, args, grant.Name);
             if (error is not null) return null;
             needs &= Rights.Read | Rights.Write; // such a command shows an application only its own part, so it needs no role
         }

@@ -7,6 +7,7 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Admin;
 
@@ -41,6 +42,7 @@ internal sealed class ClientMonitor
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row => new("MONITOR", CommandGroup.Connection, "", 1, "streams the commands of all clients in real time")
     {
+        Applications = NotForApplications,
         Traits = CommandTraits.Admin, Needs = Rights.Observe, NeedsInManual = "`--observe`, `--read ''`", Later = BeginAsync,
     };
 

@@ -4,6 +4,7 @@ using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Store.Settings;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Admin;
 
@@ -55,6 +56,7 @@ internal static class SearchSettings
     public static RedisCommand Command { get; } = new(
         "FT.CONFIG", CommandGroup.Search, "operation name [value]", -3, "returns (`GET`, `HELP`) or changes (`SET`) a setting of search")
     {
+        Applications = NotForApplications,
         Later = AnswerAsync,
     };
 

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Saves;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Admin;
 
@@ -23,6 +24,7 @@ internal static class StandInCommands
     private static RedisCommand Row(string name, string syntax, int arity, string summary, AnswerLater answer) =>
         new(name, CommandGroup.Connection, syntax, arity, summary)
         {
+            Applications = NotForApplications,
             Traits = CommandTraits.Admin,
             Needs = Rights.Admin,
             Index = RedisCommands.All.Count,

@@ -4,10 +4,12 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Operate;
 using Gache.Primitives;
+using Gache.Redis.Acl;
 using Gache.Redis.Keyspace;
 using Gache.Replication;
 using Gache.Store.Slots;
 using static Gache.Commands.CommandTraits;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Cluster;
 
@@ -22,13 +24,14 @@ internal static class ClusterCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("CLUSTER", Syntax, -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
+        Of("CLUSTER", Syntax, -2, ForApplications, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
         Switch("READONLY", isReadOnly: true,
             "lets a follower answer reads instead of sending `MOVED`; reads may be stale while there is no leader"),
         Switch("READWRITE", isReadOnly: false, "ends READONLY"),
-        Of("ASKING", "", 1,
+        Of("ASKING", "", 1, ForApplications,
             "has no effect, because a node forwards commands to the right node automatically", Fast) with { Answer = Nothing },
-        Of("ROLE", "", 1, "returns `master`; in cluster mode, a follower returns `slave`", Fast | Dangerous) with { Answer = Role },
+        Of("ROLE", "", 1, ForApplications,
+            "returns `master`; in cluster mode, a follower returns `slave`", Fast | Dangerous) with { Answer = Role },
     ];
 
     /// <summary>Returns an id with the 40 digits that clients expect.</summary>
@@ -48,11 +51,13 @@ internal static class ClusterCommands
         return replicas;
     }
 
-    private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
-        new(name, CommandGroup.Cluster, syntax, arity, summary) { Traits = traits };
+    private static RedisCommand Of(
+        string name, string syntax, int arity, ApplicationUse applications, string summary, CommandTraits traits = default) =>
+        new(name, CommandGroup.Cluster, syntax, arity, summary) { Applications = applications, Traits = traits };
 
     private static RedisCommand Switch(string name, bool isReadOnly, string summary) => new(name, CommandGroup.Cluster, "", 1, summary)
     {
+        Applications = ForApplications,
         Traits = Fast,
         Answer = (RedisSession session, in RespArgs _, RespWriter reply) =>
         {

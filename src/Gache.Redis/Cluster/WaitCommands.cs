@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Primitives;
 using Gache.Redis.Sessions;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Cluster;
 
@@ -17,7 +18,10 @@ internal static class WaitCommands
     ];
 
     private static RedisCommand Of(string name, string syntax, int arity, string summary) =>
-        new(name, CommandGroup.Connection, syntax, arity, summary) { Answer = AnswerInTransaction, Blocks = WaitAsync };
+        new(name, CommandGroup.Connection, syntax, arity, summary)
+        {
+            Applications = ForApplications, Answer = AnswerInTransaction, Blocks = WaitAsync,
+        };
 
     private static void AnswerInTransaction(RedisSession session, in RespArgs args, RespWriter reply)
     {

@@ -3,6 +3,7 @@ using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Redis.Sessions;
 using Gache.Redis.Tracking;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Connections;
 
@@ -22,6 +23,9 @@ internal static class ClientCommand
             + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF)",
         -2, "sets the connection's name, or lists or closes connections. LIST needs `--observe`; KILL and UNBLOCK need `--operate`")
     {
+        Applications = Only(
+            "SETNAME", "GETNAME", "SETINFO", "ID", "INFO", "LIST", "KILL", "REPLY", "TRACKING", "CACHING", "GETREDIR", "TRACKINGINFO",
+            "STANDALONE", "UNBLOCK", "NO-EVICT", "NO-TOUCH"),
         Answer = Answer,
         AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
         WaitsIf = static args =>

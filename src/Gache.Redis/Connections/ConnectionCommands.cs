@@ -7,6 +7,7 @@ using Gache.Redis.Search;
 using Gache.Redis.Sentinel;
 using Gache.Redis.Sessions;
 using static Gache.Commands.CommandTraits;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Connections;
 
@@ -16,11 +17,12 @@ internal static class ConnectionCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("HELLO", "[2 \\| 3] [AUTH name password] [SETNAME name]", -1, "selects the protocol version, and optionally logs in", Fast) with
+        Of("HELLO", "[2 \\| 3] [AUTH name password] [SETNAME name]", -1, ForApplications,
+            "selects the protocol version, and optionally logs in", Fast) with
         {
             IsForAll = true, LoginOf = LoginOfHello, Answer = Hello,
         },
-        Of("AUTH", "[name] password", -2, "logs in with a [password or a token](security.md)", Fast) with
+        Of("AUTH", "[name] password", -2, ForApplications, "logs in with a [password or a token](security.md)", Fast) with
         {
             IsForAll = true, LoginOf = LoginOfAuth,
             Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
@@ -31,8 +33,8 @@ internal static class ConnectionCommands
         },
         AclCommands.Row,
         ClientCommand.Row,
-        Of("SELECT", "database", 2, "selects a database, from 0 to 15", Fast | SelectsDatabase) with { Answer = Select },
-        Of("PING", "[text]", -1,
+        Of("SELECT", "database", 2, ForApplications, "selects a database, from 0 to 15", Fast | SelectsDatabase) with { Answer = Select },
+        Of("PING", "[text]", -1, ForApplications,
             "returns PONG or the given text; returns `LOADING` until the node is ready", Fast | ForSubscribers | HealthCheck) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
@@ -45,7 +47,7 @@ internal static class ConnectionCommands
                 else reply.Status("PONG"u8);
             },
         },
-        Of("ECHO", "text", 2, "returns the text", Fast) with
+        Of("ECHO", "text", 2, ForApplications, "returns the text", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
             {
@@ -55,7 +57,7 @@ internal static class ConnectionCommands
                 else reply.Bulk(args.Span(1));
             },
         },
-        Of("QUIT", "", -1, "closes the connection", Fast | ForSubscribers | EndsConnection) with
+        Of("QUIT", "", -1, ForApplications, "closes the connection", Fast | ForSubscribers | EndsConnection) with
         {
             IsForAll = true, IsNeverQueued = true,
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
@@ -64,7 +66,7 @@ internal static class ConnectionCommands
                 reply.Ok();
             },
         },
-        Of("RESET", "", 1,
+        Of("RESET", "", 1, ForApplications,
             "resets the connection: logs out, discards any transaction, and switches to protocol version 2", Fast | ForSubscribers) with
         {
             IsForAll = true, IsNeverQueued = true,
@@ -78,8 +80,9 @@ internal static class ConnectionCommands
         },
     ];
 
-    private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
-        new(name, CommandGroup.Connection, syntax, arity, summary) { Traits = traits };
+    private static RedisCommand Of(
+        string name, string syntax, int arity, ApplicationUse applications, string summary, CommandTraits traits = default) =>
+        new(name, CommandGroup.Connection, syntax, arity, summary) { Applications = applications, Traits = traits };
 
     private static void Select(RedisSession session, in RespArgs args, RespWriter reply)
     {

@@ -7,6 +7,7 @@ using Gache.Node.Scans;
 using Gache.Replication.Node;
 using Gache.Store;
 using Microsoft.Extensions.Logging;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Dumps;
 
@@ -36,10 +37,12 @@ internal static partial class SyncCommands
     [
         new("REPLCONF", CommandGroup.Connection, "(option value)…", -3, "selects what `SYNC` sends")
         {
+            Applications = NotForApplications,
             Traits = CommandTraits.Admin, Answer = Configure,
         },
         new("SYNC", CommandGroup.Connection, "", 1, "sends [a dump](backups.md#a-dump-with-redis-cli), and closes the connection")
         {
+            Applications = NotForApplications,
             Traits = CommandTraits.Admin, Needs = Rights.Observe, NeedsInManual = "`--observe`, `--read ''`", Later = AnswerAsync,
         },
     ];

@@ -16,6 +16,7 @@ using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
+using static Gache.Redis.Acl.ApplicationUse;
 using static Gache.Redis.CommandOutcome;
 
 namespace Gache.Redis.Keyspace;
@@ -78,6 +79,7 @@ internal static class FlushCommands
 
     private static RedisCommand Of(string name, string summary) => new(name, CommandGroup.Keys, "[ASYNC \\| SYNC]", -1, summary)
     {
+        Applications = ForApplications,
         Access = KeyAccess.Write, Needs = Rights.Write, NeedsInManual = "`--write ''`", Flushes = true,
         Traits = CommandTraits.Removes | CommandTraits.Dangerous,
         Later = (session, args, reply) => AnswerAsync(session, name, args, reply),

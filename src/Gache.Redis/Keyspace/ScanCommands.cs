@@ -15,6 +15,7 @@ using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using static Gache.Commands.CommandTraits;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Keyspace;
 
@@ -68,6 +69,7 @@ internal static class ScanCommands
         string name, string syntax, int arity, string summary, AnswerLater answer, CommandTraits traits = default) =>
         new(name, CommandGroup.Keys, syntax, arity, summary)
         {
+            Applications = ForApplications,
             Later = answer, Traits = traits, NeedsInManual = "`--read`", IsScriptInTransaction = true,
         };
 

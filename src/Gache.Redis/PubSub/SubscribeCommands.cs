@@ -5,6 +5,7 @@ using Gache.Node.Channels;
 using Gache.Node.Commands;
 using Gache.Primitives;
 using Gache.Redis.Acl;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.PubSub;
 
@@ -69,11 +70,13 @@ internal static class SubscribeCommands
     [
         new($"{letter}SUBSCRIBE", CommandGroup.Channels, $"{argument}…", -2, $"subscribes to {what}")
         {
+            Applications = ForApplications,
             Needs = Rights.Read, Traits = CommandTraits.ForSubscribers, Later = AnswerAsync,
         },
         new($"{letter}UNSUBSCRIBE", CommandGroup.Channels, $"[{argument}…]", -1,
             "unsubscribes from the given channels or patterns, or from all if none is given")
         {
+            Applications = ForApplications,
             Traits = CommandTraits.ForSubscribers, Later = AnswerAsync,
         },
     ];

@@ -6,6 +6,7 @@ using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Rdb;
 using Gache.Replication.Node;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Scripts;
 
@@ -19,6 +20,7 @@ internal static class FunctionCommand
     public static RedisCommand Row { get; } = new(
         "FUNCTION", CommandGroup.Scripts, Syntax, -2, "manages the cluster's [function libraries](scripts.md#functions)")
     {
+        Applications = NotForApplications,
         Access = KeyAccess.Write,
         AccessOf = static args => IsChange(args) ? KeyAccess.Write : KeyAccess.None,
         NeedsInManual = "[the permissions of the subcommand](scripts.md#functions)",

@@ -4,6 +4,7 @@ using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
+using static Gache.Redis.Acl.ApplicationUse;
 using static Gache.Redis.Scripts.ScriptLookup;
 
 namespace Gache.Redis.Scripts;
@@ -16,6 +17,7 @@ internal static class ScriptCommand
         "SCRIPT", CommandGroup.Scripts, "LOAD script \\| EXISTS sha1… \\| FLUSH \\| KILL", -2,
         "loads a script on all nodes, checks whether scripts exist, or kills a running script; FLUSH and KILL need `--admin`")
     {
+        Applications = Only("LOAD", "EXISTS"),
         Later = AnswerAsync,
     };
 

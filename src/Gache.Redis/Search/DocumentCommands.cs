@@ -4,6 +4,7 @@ using Gache.Commands.Types.Hashes;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Replication.Node;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Search;
 
@@ -25,6 +26,7 @@ internal static class DocumentCommands
     private static RedisCommand Row(string name, string syntax, int arity, string summary, AnswerLater answer) =>
         new(name, CommandGroup.Search, syntax, arity, summary)
         {
+            Applications = NotForApplications,
             Keys = new(KeyAt, KeyAt, 1), Access = KeyAccess.ReadWrite, Needs = Rights.Read | Rights.Write, Later = answer,
         };
 

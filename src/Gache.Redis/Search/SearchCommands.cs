@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Search;
 using Gache.Store.Settings;
+using static Gache.Redis.Acl.ApplicationUse;
 using static Gache.Redis.CommandOutcome;
 
 namespace Gache.Redis.Search;
@@ -36,8 +37,11 @@ internal static class SearchCommands
         },
         Query("FT.TAGVALS", "index field", 3, "lists a field's tags"),
         Query("FT.INFO", "index", -2, "describes an index"),
-        new("FT.ALIASLIST", CommandGroup.Search, "index", 2, "lists the aliases of an index") { Later = ListAsync },
-        new("FT._LIST", CommandGroup.Search, "", -1, "lists the indexes") { Later = ListAsync },
+        new("FT.ALIASLIST", CommandGroup.Search, "index", 2, "lists the aliases of an index")
+        {
+            Applications = NotForApplications, Later = ListAsync,
+        },
+        new("FT._LIST", CommandGroup.Search, "", -1, "lists the indexes") { Applications = NotForApplications, Later = ListAsync },
     ];
 
     /// <summary>Returns the error unless a client may use all keys that an index can ever have (P13); null for no index.</summary>
@@ -74,7 +78,10 @@ internal static class SearchCommands
     }
 
     private static RedisCommand Query(string name, string syntax, int arity, string summary) =>
-        new(name, CommandGroup.Search, syntax, arity, summary) { Access = KeyAccess.Read, Needs = Rights.Read, Later = QueryAsync };
+        new(name, CommandGroup.Search, syntax, arity, summary)
+        {
+            Applications = NotForApplications, Access = KeyAccess.Read, Needs = Rights.Read, Later = QueryAsync,
+        };
 
     private static RedisCommand Change(string name, string syntax, int arity, string summary) =>
         Query(name, syntax, arity, summary) with { Access = KeyAccess.ReadWrite, Needs = Rights.Read | Rights.Write, Later = ChangeAsync };

@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Redis.Cluster;
 using Gache.Replication;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Sentinel;
 
@@ -17,7 +18,7 @@ internal static class SentinelCommands
     {
         Later = AnswerAsync,
         IgnoresRules = true,
-        IsForApplications = true,
+        Applications = ForApplications,
         Index = RedisCommands.All.Count,
     };
 
@@ -40,7 +41,7 @@ internal static class SentinelCommands
         : command.Name == "ROLE" ? command with { Answer = Role, IgnoresRules = true }
         : new RedisCommand(command.Name, CommandGroup.Connection, "", -1, "")
         {
-            Answer = Refuse, Index = command.Index, IsForApplications = true,
+            Answer = Refuse, Index = command.Index, Applications = ForApplications,
         };
 
     private static void Refuse(RedisSession session, in RespArgs args, RespWriter reply) =>

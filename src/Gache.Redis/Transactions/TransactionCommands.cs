@@ -11,6 +11,7 @@ using Gache.Redis.Scripts;
 using Gache.Replication.Node;
 using Gache.Store;
 using static Gache.Commands.CommandTraits;
+using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Transactions;
 
@@ -59,7 +60,7 @@ internal static class TransactionCommands
                 reply.Ok();
             },
         },
-        new RedisCommand(WatchCommand.Row) { IsNeverQueued = true, Later = WatchAsync },
+        new RedisCommand(WatchCommand.Row) { Applications = ForApplications, IsNeverQueued = true, Later = WatchAsync },
         Of("UNWATCH", "", 1, "stops watching all keys", Fast) with
         {
             IsNeverQueued = false,
@@ -79,7 +80,7 @@ internal static class TransactionCommands
     }
 
     private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
-        new(name, CommandGroup.Transactions, syntax, arity, summary) { Traits = traits, IsNeverQueued = true };
+        new(name, CommandGroup.Transactions, syntax, arity, summary) { Applications = ForApplications, Traits = traits, IsNeverQueued = true };
 
     private static async Task WatchAsync(RedisSession session, RespArgs args, RespWriter reply)
     {

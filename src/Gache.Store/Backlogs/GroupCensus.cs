@@ -20,7 +20,7 @@ public sealed class GroupCensus
 
     private readonly SlotTable table;
     private readonly Pager pager;
-    private readonly Dictionary<int, Scope> scopes = [];
+    private readonly Dictionary<int, Counts> scopes = [];
     private bool hasWork;
 
     internal GroupCensus(SlotTable table, Pager pager) => (this.table, this.pager) = (table, pager);
@@ -35,7 +35,7 @@ public sealed class GroupCensus
     public void Want(int application)
     {
         if (scopes.ContainsKey(application)) return;
-        (scopes[application], hasWork) = (new Scope(), true);
+        (scopes[application], hasWork) = (new Counts(), true);
     }
 
     /// <summary>Counts the keys of a limit from the point on at which it is near, and ends that when it is far again.</summary>
@@ -66,7 +66,7 @@ public sealed class GroupCensus
         if (!hasWork) return;
         using PagerMode refusing = pager.Refuse();
         (int keys, bool areComplete) = (0, true);
-        foreach ((int application, Scope scope) in scopes)
+        foreach ((int application, Counts scope) in scopes)
         {
             if (scope.Sample is null) (scope.Sample, IsOn, keys) = (new GroupSample(table, application), true, keys + (KeysOfSlice / 4));
             keys += scope.Sample.Continue(scope.Sizes, KeysOfSlice - keys);
@@ -100,7 +100,7 @@ public sealed class GroupCensus
     internal void Count(BlockRecord record, int sign)
     {
         int application = Databases.ApplicationOf(record.Key);
-        Scope? all = scopes.GetValueOrDefault(AllKeys), own = application > 0 ? scopes.GetValueOrDefault(application) : null;
+        Counts? all = scopes.GetValueOrDefault(AllKeys), own = application > 0 ? scopes.GetValueOrDefault(application) : null;
         if (all?.Sample is null && own?.Sample is null) return;
         (ValueKind kind, long bytes) = (GroupSizes.KindOf(record), KeyMemory.OfRecord(record));
         if (all?.Sample is not null) all.Sizes.Count(record.Key, kind, bytes, sign);
@@ -114,7 +114,7 @@ public sealed class GroupCensus
         (IsOn, hasWork) = (false, false);
     }
 
-    private sealed class Scope
+    private sealed class Counts
     {
         public GroupSizes Sizes { get; } = new();
 

@@ -28,6 +28,9 @@ public static class FeatureGates
     /// <summary>The table of applications says which ids are removed, so that leaders refuse their commands.</summary>
     public const uint RemovedApplications = 11;
 
+    /// <summary>A new application has all its keys in one slot. A peer without this takes them for gache's own keys.</summary>
+    public const uint OneSlotApplications = 11;
+
     /// <summary>A node asks for a turn before it changes the users. A peer without this does not know the question.</summary>
     public const uint ChangeTurns = 11;
 

@@ -39,8 +39,8 @@ public sealed record ApplicationOptions(int Id, string Name)
 /// <summary>The options of all applications: the value of <see cref="SettingId.Applications"/>, with a line for each.</summary>
 /// <remarks>
 /// Nodes derive it from the list of users, which only one shard has. Its version is the number of that list, so the newest one wins.
-/// Once an application is removed, a last line follows: <c>removed</c>, the highest id so far, and the ids whose removal is under way.
-/// An id up to the highest one without a line of its own is removed, too.
+/// Once an application is removed, a last line follows: <c>removed</c>, the highest serial number so far, and the ids whose removal is
+/// under way. An id up to that serial number without a line of its own is removed, too.
 /// </remarks>
 public sealed class ApplicationTable
 {
@@ -99,7 +99,7 @@ public sealed class ApplicationTable
     public ApplicationOptions? Find(int id) => byId.GetValueOrDefault(id);
 
     /// <summary>Returns true from the beginning of an application's removal on. An id that is too new for the table is not.</summary>
-    public bool IsRemoved(int id) => id > 0 && id <= lastId && (removing.Contains(id) || !byId.ContainsKey(id));
+    public bool IsRemoved(int id) => id > 0 && Databases.SerialOf(id) <= lastId && (removing.Contains(id) || !byId.ContainsKey(id));
 
     /// <summary>Returns the table in some settings. That is this object if they have the same.</summary>
     public ApplicationTable After(ClusterSettings settings)

@@ -3,7 +3,6 @@ using System.Text.Json;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Redis;
-using Gache.Redis.Acl;
 using Gache.Server.Hosting;
 using Xunit;
 using static Gache.Server.Tests.Applications.ApplicationCluster;
@@ -17,8 +16,8 @@ public sealed class ApplicationTests
     public void Only_these_commands_are_closed_to_applications()
     {
         IEnumerable<string> closed = RedisCommands.All
-            .SelectMany(row => row.IsForApplications || row.SubcommandNames.Length == 0 ? [row.Name] : row.SubcommandNames)
-            .Where(name => ApplicationCommands.ErrorOf(RedisCommands.Find(Bytes(name.Split('|')[0]))!, ArgsOf(name), "shop") is not null)
+            .SelectMany(row => row.SubcommandNames.DefaultIfEmpty(row.Name)
+                .Where(name => row.Applications.ErrorOf(row, ArgsOf(name), "shop") is not null))
             .Select(name => name.StartsWith("FT.", StringComparison.Ordinal) ? "FT" : name.Split('|')[0] is var parent
                 && parent is "ACL" or "FUNCTION" or "IMPORT" ? parent : name);
         Assert.Equal(

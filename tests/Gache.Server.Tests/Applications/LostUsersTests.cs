@@ -56,7 +56,7 @@ public sealed class LostUsersTests
             var caller = new Operator(Grant.Administrator, Grant.Administrator.Present, "test");
             ChangedApplication added = await node.Host.Parts.Applications.AddAsync(caller, name, $"gache_{name}", static one => one);
             Assert.True(added.Application is { PasswordHashes.Count: 1 }, added.Why?.Detail);
-            return added.Application.Id;
+            return Databases.SerialOf(added.Application.Id);
         }
     }
 

@@ -44,7 +44,9 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
             var caller = new Operator(Grant.Administrator, Grant.Administrator.Present, "operator");
             if (tenant.State == TenantState.Missing)
             {
-                ChangedApplication added = await changes.AddAsync(caller, tenant.Name, tenant.Password, Limit).ConfigureAwait(false);
+                bool? spreads = (tenant.Generation + Array.IndexOf(tenants, tenant)) % 2 == 1 ? true : null;
+                ChangedApplication added =
+                    await changes.AddAsync(caller, tenant.Name, tenant.Password, Limit, spreads).ConfigureAwait(false);
                 if (added.Application is not null && !over.Task.IsCompleted) tenant.State = TenantState.Added;
             }
             else if (await changes.RemoveAsync(caller, tenant.Name).ConfigureAwait(false) is var (isComplete, why)

@@ -295,7 +295,7 @@ internal sealed record AppsJson([property: JsonRequired] AppJson[] Applications)
 /// <summary>The changes of an application. Null leaves a thing as it is.</summary>
 internal sealed record AppRequest(
     long? MemoryBytes = null, string? Evict = null, int? Connections = null, bool? Rotate = null, bool? RevokeOld = null,
-    bool? RevokeNew = null);
+    bool? RevokeNew = null, bool? Spread = null);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

@@ -25,6 +25,11 @@ internal sealed class AppCommand
     private readonly Option<bool> revokeNew = new("--revoke-new") { Description = "Revokes the newer password: undoes --rotate" };
     private readonly Option<bool> yes = new("--yes") { Description = "Removes without asking" };
 
+    private readonly Option<bool> spread = new("--spread")
+    {
+        Description = "Spreads the keys over all shards, for a cache that is larger than one. A transaction or script then needs a {tag}",
+    };
+
     private readonly Option<string?> memory = new("--memory")
     {
         HelpName = "SIZE", Description = "The application's memory quota in each shard, as in 2GiB. 0 or none removes it [none]",
@@ -74,7 +79,7 @@ internal sealed class AppCommand
         + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
         Subcommand("add", "Adds an application, and prints its URL with the password. A repeat changes nothing",
-            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Put, cancel), name, memory, evict, connections)
+            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Put, cancel), name, memory, evict, connections, spread)
             .WithExamples("gache app add shop --memory 2GiB"),
         Subcommand("list", "Lists the applications with their memory, keys, connections and commands", ListAsync)
             .WithExamples("gache app list"),
@@ -106,6 +111,7 @@ internal sealed class AppCommand
     {
         bool adds = method == HttpMethod.Put;
         if (ReadLimits(parse, out AppRequest change) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+        if (adds && parse.GetValue(spread)) change = change with { Spread = true };
         if (!adds && parse.GetValue(rotate)) change = change with { Rotate = true };
         if (!adds && parse.GetValue(revokeOld)) change = change with { RevokeOld = true };
         if (!adds && parse.GetValue(revokeNew)) change = change with { RevokeNew = true };

@@ -8,6 +8,7 @@ using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Problems;
+using Gache.Store.Commands;
 using Gache.Store.Eviction;
 
 namespace Gache.Server.Http.Access;
@@ -48,6 +49,8 @@ internal sealed class ApplicationEndpoint(NodeParts node)
             var list => list.ToString(),
         });
         json.WriteNumber("connections"u8, application.MaxConnections);
+        json.WriteBoolean("spread"u8, application.Slot is null);
+        if (application.Slot is { } slot) json.WriteNumber("slot"u8, slot);
         if (application.IsRemoved) json.WriteBoolean("removing"u8, true);
     }
 
@@ -87,7 +90,7 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         var request = ApplicationRequest.Read(body, takesPasswords: !adds);
         string password = AccessToken.Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(PasswordBytes));
         (Application? application, Declined? why) = request.Wrong is { } wrong ? new(null, new(ProblemTable.BodyMalformed, wrong))
-            : adds ? await node.Applications.AddAsync(caller, name, password, request.Configure).ConfigureAwait(false)
+            : adds ? await node.Applications.AddAsync(caller, name, password, request.Configure, request.Spreads).ConfigureAwait(false)
             : await node.Applications.ChangeAsync(caller, name, present => request.Change(present, password)).ConfigureAwait(false);
         if (application is null)
         {
@@ -101,10 +104,17 @@ internal sealed class ApplicationEndpoint(NodeParts node)
             json.WriteStartObject();
             WriteOptions(json, application);
             if (application.PasswordHashes.Contains(AccessRules.HashOf(password))) json.WriteString("password"u8, password);
-            if ((why?.Detail ?? WarningOfQuotas()) is { } warning) json.WriteString("warning"u8, warning);
+            string? ofPlace = adds && request.Spreads is null ? WarningOfPlace(application) : null;
+            if ((why?.Detail ?? WarningOfQuotas() ?? ofPlace) is { } warning) json.WriteString("warning"u8, warning);
             json.WriteEndObject();
         })).ConfigureAwait(false);
     }
+
+    private string? WarningOfPlace(Application application) =>
+        application.Slot is null && node.Router.LowestFeatureLevel(node.Shard) < FeatureGates.OneSlotApplications
+            ? "its keys are spread over the slots, so on several shards its transactions and scripts may fail. "
+                + "After gache cluster upgrade, a new application has all its keys in one slot"
+            : null;
 
     private string? WarningOfQuotas()
     {

@@ -17,6 +17,9 @@ internal sealed record ApplicationRequest
     /// <summary>The mistake in the body; null if it has none.</summary>
     public string? Wrong { get; private init; }
 
+    /// <summary>True to spread the keys of a new application over the slots, false for one slot, and null for the default.</summary>
+    public bool? Spreads { get; private init; }
+
     private long? MaxBytes { get; init; }
 
     private string? Evict { get; init; }
@@ -65,6 +68,7 @@ internal sealed record ApplicationRequest
             ? this with { MaxConnections = most }
             : this with { Wrong = "the limit of connections must be a whole number, or 0 for half of each node's" },
         ("evict", JsonValueKind.String) => WithEvict(field.Value.GetString()!),
+        ("spread", JsonValueKind.True or JsonValueKind.False) when !takesPasswords => this with { Spreads = field.Value.GetBoolean() },
         ("rotate", JsonValueKind.True or JsonValueKind.False) when takesPasswords => this with { Rotates = field.Value.GetBoolean() },
         ("revokeOld", JsonValueKind.True or JsonValueKind.False) when takesPasswords => this with { RevokesOld = field.Value.GetBoolean() },
         ("revokeNew", JsonValueKind.True or JsonValueKind.False) when takesPasswords => this with { RevokesNew = field.Value.GetBoolean() },

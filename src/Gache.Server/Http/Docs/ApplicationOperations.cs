@@ -25,11 +25,15 @@ internal static class ApplicationOperations
         new("connections", "integer", "the most connections at each node; 0 for half of the node's limit"),
     ];
 
+    private static readonly Field Spread = new("spread", "boolean", "true if its keys are spread over all shards. It cannot be changed");
+
     private static readonly Field[] Stored =
     [
         new("name", "string", "the application's name") { IsRequired = true },
         new("passwords", "integer", "the number of its passwords: 2 during a rotation") { IsRequired = true },
         .. Options,
+        Spread,
+        new("slot", "integer", "the slot of all its keys, unless they are spread"),
         new("removing", "boolean", "true if its removal has begun, and has not deleted all keys yet"),
     ];
 
@@ -65,9 +69,9 @@ internal static class ApplicationOperations
         {
             Words = "An application that exists keeps its password, and the options that you leave out.",
             Parameters = [Name],
-            Body = new Content(Json, "the options", Options)
+            Body = new Content(Json, "the options", [.. Options, Spread])
             {
-                IsRequired = false, Examples = ["""{"memoryBytes":2147483648,"evict":"cache:","connections":500}"""],
+                IsRequired = false, Examples = ["""{"memoryBytes":2147483648,"evict":"cache:","connections":500,"spread":false}"""],
             },
             Answers = [Changed],
             Problems = [.. ofAccess, PathUnknown],
