@@ -78,11 +78,11 @@ public sealed class AccessTableTests
     [Fact]
     public void An_unknown_method_needs_all_rights_that_the_other_methods_of_its_path_need()
     {
-        Assert.Equal(Rights.Operate, Operations.NeedsOf("PATCH", "/cluster/move"));
-        Assert.Equal(Rights.Admin, Operations.NeedsOf("GET", "/access/ann/tokens"));
-        Assert.Equal(Rights.Read | Rights.Write, Operations.NeedsOf("TRACE", "/key/a/b"));
-        Assert.Null(Operations.NeedsOf("GET", "/access/ann/tokens/1/2"));
-        Assert.Null(Operations.NeedsOf("GET", "/nothing"));
+        Assert.Equal(Rights.Operate, Operations.AccessOf("PATCH", "/cluster/move")?.Needs);
+        Assert.Equal(Rights.Admin, Operations.AccessOf("GET", "/access/ann/tokens")?.Needs);
+        Assert.Equal(Rights.Read | Rights.Write, Operations.AccessOf("TRACE", "/key/a/b")?.Needs);
+        Assert.Null(Operations.AccessOf("GET", "/access/ann/tokens/1/2"));
+        Assert.Null(Operations.AccessOf("GET", "/nothing"));
     }
 
     private static Task<RawAnswer> AskAsync(TestNode node, ApiOperation operation, string login)

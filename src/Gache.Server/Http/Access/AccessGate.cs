@@ -26,6 +26,9 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
     private const string Basic = "Basic ";
     private const string Bearer = "Bearer ";
 
+    /// <summary>Stands for the rows of all methods on a key. It saves those requests the search in the table.</summary>
+    private static readonly (Rights, Apps)? OfKey = Operations.AccessOf("", Dispatcher.KeyPrefix + "k");
+
     private static readonly Declined Unknown = new(
         ProblemTable.AccessUnknown,
         "this node has just started, and has not yet loaded the permissions from the shard that stores them. "
@@ -46,7 +49,8 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
     public Task? Check(HttpContext context, ReadOnlySpan<char> path, bool isKey, out Grant grant, out Permit? permit)
     {
         permit = null;
-        Rights? needed = isKey ? Rights.Read | Rights.Write : Operations.NeedsOf(context.Request.Method, path);
+        (Rights Needs, Apps Apps)? row = isKey ? OfKey : Operations.AccessOf(context.Request.Method, path);
+        Rights? needed = row?.Needs;
         ConnectionLogin login = ConnectionLogin.Of(context);
         Declined? fault = Identify(context, login, out grant, out Task<LoginResult>? pending);
         if (pending is not null) return RouteAfterAsync(context, pending);
@@ -64,7 +68,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         if (fault is null && grant.IsAnonymous && needs != Rights.None) log()?.CountAnonymous(); // probes never log in
         logins.Required?.CountUse(grant);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
-        if (grant.Application != 0 && needs != Rights.None && RedisPath.Of(path) is null) return Refuse(context, login, NotForApplications);
+        if (grant.Application != 0 && row is not { Apps: Apps.Yes }) return Refuse(context, login, NotForApplications);
         if (grant == Grant.Nobody && needs != Rights.None) return Refuse(context, login, Refused.NoPassword);
         if ((needs & ~(Rights.Read | Rights.Write)) != 0)
         {

@@ -10,9 +10,10 @@ namespace Gache.Server.Http.Docs;
 /// <param name="Path">The path; <c>{key}</c> stands for the whole rest of the target up to <c>?</c>.</param>
 /// <param name="Needs">The rights that a client needs on a node with the cluster's key (P13). Rights to read or write are checked for each
 /// key.</param>
+/// <param name="Apps">Whether an application may send it.</param>
 /// <param name="Group">The heading that the request stands under.</param>
 /// <param name="Summary">One line that says what the request does.</param>
-internal sealed record ApiOperation(string Method, string Path, Rights Needs, string Group, string Summary)
+internal sealed record ApiOperation(string Method, string Path, Rights Needs, Apps Apps, string Group, string Summary)
 {
     /// <summary>A longer description, or empty if one line is enough.</summary>
     public string Words { get; init; } = "";
@@ -40,6 +41,16 @@ internal sealed record ApiOperation(string Method, string Path, Rights Needs, st
         string login = Curl.StartsWith("-K ", StringComparison.Ordinal) ? "" : "-K ann.curl ";
         return $"curl {login}{Curl.Replace("ADDRESS", settings.Origin, StringComparison.Ordinal)}";
     }
+}
+
+/// <summary>Says whether applications may send a request. Each row must say it.</summary>
+internal enum Apps
+{
+    /// <summary>The request concerns the cluster, or the keys of all.</summary>
+    No,
+
+    /// <summary>The endpoint shows and changes only what is in the client's scope.</summary>
+    Yes,
 }
 
 /// <summary>An answer.</summary>

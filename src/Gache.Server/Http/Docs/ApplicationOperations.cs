@@ -59,13 +59,13 @@ internal static class ApplicationOperations
     /// <param name="ofAccess">The problems of a request that changes the list of users.</param>
     public static ApiOperation[] All(Problem[] ofAccess) =>
     [
-        .. Operations.Read(ApplicationEndpoint.Path, Rights.Observe, Group, "List the applications with their figures", [],
+        .. Operations.Read(ApplicationEndpoint.Path, Rights.Observe, Apps.No, Group, "List the applications with their figures", [],
             [new(200, "the applications", new Content(Json, "the applications", new Field("applications", "array", "sorted by name")
             {
                 IsRequired = true, Item = new("", "object", "an application") { Fields = [.. Stored, .. Figures] },
             }))],
             [ParameterUnknown], "-K op.curl ADDRESS/apps"),
-        new("PUT", One, Rights.Admin, Group, "Add an application")
+        new("PUT", One, Rights.Admin, Apps.No, Group, "Add an application")
         {
             Words = "An application that exists keeps its password, and the options that you leave out.",
             Parameters = [Name],
@@ -77,7 +77,7 @@ internal static class ApplicationOperations
             Problems = [.. ofAccess, PathUnknown],
             Curl = "-K op.curl -X PUT ADDRESS/apps/billing",
         },
-        new("PATCH", One, Rights.Admin, Group, "Change an application's options or passwords")
+        new("PATCH", One, Rights.Admin, Apps.No, Group, "Change an application's options or passwords")
         {
             Parameters = [Name],
             Body = new Content(Json, "the changes",
@@ -98,7 +98,7 @@ internal static class ApplicationOperations
             Problems = [.. ofAccess, UserUnknown],
             Curl = """-K op.curl -X PATCH -d '{"revokeOld":true}' ADDRESS/apps/billing""",
         },
-        new("DELETE", One, Rights.Admin, Group, "Remove an application with all its keys")
+        new("DELETE", One, Rights.Admin, Apps.No, Group, "Remove an application with all its keys")
         {
             Parameters = [Name],
             Answers = [new(204, "the application is removed"), new(202, "its logins have ended, but keys are left: repeat the request")],

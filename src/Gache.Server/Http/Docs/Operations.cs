@@ -259,7 +259,7 @@ internal static class Operations
     /// <summary>All requests, in the order of the documents.</summary>
     public static IReadOnlyList<ApiOperation> All { get; } =
     [
-        new("GET", "/key/{key}", Rights.Read, Keys, "Read a key")
+        new("GET", "/key/{key}", Rights.Read, Apps.No, Keys, "Read a key")
         {
             Parameters =
             [
@@ -280,7 +280,7 @@ internal static class Operations
             Problems = OfReads,
             Curl = "-L -i ADDRESS/key/greeting",
         },
-        new("HEAD", "/key/{key}", Rights.Read, Keys, "Read a key's headers, without its value")
+        new("HEAD", "/key/{key}", Rights.Read, Apps.No, Keys, "Read a key's headers, without its value")
         {
             Parameters = [Key, .. QueryParameters.OfKey("HEAD"), QueryParameters.IfNoneMatch, QueryParameters.IfMatch],
             Answers =
@@ -291,7 +291,7 @@ internal static class Operations
             Problems = OfReads,
             Curl = "-L -I ADDRESS/key/greeting",
         },
-        new("POST", "/key/{key}", Rights.Write, Keys, "Set a key, increment a counter, or set a TTL")
+        new("POST", "/key/{key}", Rights.Write, Apps.No, Keys, "Set a key, increment a counter, or set a TTL")
         {
             Words = "The request body is the new value, and can be empty. To increment a counter, use ?add= without a body. "
                 + "The response then contains the sum. To change only the TTL, use ?touch= without a body. "
@@ -311,7 +311,7 @@ internal static class Operations
             Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection, AnswerTooLarge],
             Curl = "-L -d 'some value' ADDRESS/key/greeting",
         },
-        new("PUT", "/key/{key}", Rights.Write, Keys, "Create or replace a key")
+        new("PUT", "/key/{key}", Rights.Write, Apps.No, Keys, "Create or replace a key")
         {
             Parameters = [Key, .. QueryParameters.OfKey("PUT"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
             Body = new Content("*/*", ValueWords) { IsRequired = false, Examples = ["some value"] },
@@ -323,7 +323,7 @@ internal static class Operations
             Problems = OfPuts,
             Curl = "-L -X PUT -H 'If-None-Match: *' -d me 'ADDRESS/key/lock?ttl=30s&wait=1m'",
         },
-        new("PATCH", "/key/{key}", Rights.Write, Keys, "Change a part of a JSON document")
+        new("PATCH", "/key/{key}", Rights.Write, Apps.No, Keys, "Change a part of a JSON document")
         {
             Words = "The key keeps its TTL. To create a document, use POST or PUT with ?type=json. "
                 + "These writes take no Idempotency-Key. Their response has no revision if the key has changed again meanwhile.",
@@ -340,7 +340,7 @@ internal static class Operations
             ],
             Curl = """-X PATCH -d '{"limits":{"cart":50}}' ADDRESS/key/shop""",
         },
-        new("DELETE", "/key/{key}", Rights.Write, Keys, "Remove a key")
+        new("DELETE", "/key/{key}", Rights.Write, Apps.No, Keys, "Remove a key")
         {
             Words = "The request also succeeds if the key does not exist, so a retry does not fail.",
             Parameters = [Key, .. QueryParameters.OfKey("DELETE"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
@@ -348,7 +348,7 @@ internal static class Operations
             Problems = OfWrites,
             Curl = "-L -X DELETE ADDRESS/key/greeting",
         },
-        new("GET", "/watch", Rights.Read, Keys, "Watch one key, or all keys with a prefix")
+        new("GET", "/watch", Rights.Read, Apps.No, Keys, "Watch one key, or all keys with a prefix")
         {
             Words = "The response is a stream of Server-Sent Events. The first event is 'ready'. "
                 + "With initial=true, 'reset' and the current values come before it, without ids. "
@@ -367,7 +367,7 @@ internal static class Operations
             ],
             Curl = "-LN 'ADDRESS/watch?prefix=user:'",
         },
-        .. Read("/keys", Rights.Read, Keys, "List keys, page by page",
+        .. Read("/keys", Rights.Read, Apps.No, Keys, "List keys, page by page",
             QueryParameters.OfScan,
             [
                 new(200, "a page of keys, which can be short or empty. Every page except the last has a cursor", new Content(
@@ -394,7 +394,7 @@ internal static class Operations
                         + "Pass it to /watch as from= to receive every change since the listing began"))), Elsewhere,
             ],
             [.. OfPages, MemberTooOld], "'ADDRESS/keys?prefix=user:&limit=10&values=true'"),
-        new("DELETE", "/keys", Rights.Write, Keys, "Remove the keys that begin with a prefix")
+        new("DELETE", "/keys", Rights.Write, Apps.No, Keys, "Remove the keys that begin with a prefix")
         {
             Words = "The keys are deleted in batches, so the request is not atomic. "
                 + "If the deletion stops early, the response says how many keys were deleted.",
@@ -411,7 +411,7 @@ internal static class Operations
             Problems = [.. OfPages, PrefixRequired, HeaderUnsupported, Superseded, ProblemTable.Timeout, LeadershipLost],
             Curl = "-X DELETE 'ADDRESS/keys?prefix=tmp:&dry-run=true'",
         },
-        new("POST", "/batch", Rights.Read | Rights.Write, Keys, "Run a batch of independent commands")
+        new("POST", "/batch", Rights.Read | Rights.Write, Apps.No, Keys, "Run a batch of independent commands")
         {
             Words = $"Send one command per line, up to {ManyLimits.MaxLines} lines or {ManyLimits.MaxBatchBytes >> 20} MiB. "
                 + "Commands for the same key run in order. A failed command does not stop the other commands.",
@@ -433,7 +433,7 @@ internal static class Operations
             Problems = [ParameterUnknown, HeaderUnsupported, BodyMalformed, BodyIncomplete, BodyTooSlow, LengthRequired, BatchTooLarge, Overloaded, NotServing],
             Curl = "-L -d '{\"op\":\"add\",\"key\":\"visits\",\"value\":1}' ADDRESS/batch",
         },
-        new("POST", "/txn", Rights.Read | Rights.Write, Keys, "Run a transaction: check conditions and change keys atomically")
+        new("POST", "/txn", Rights.Read | Rights.Write, Apps.No, Keys, "Run a transaction: check conditions and change keys atomically")
         {
             Words = "All keys must be in one shard. Keys with the same {tag} are always in the same shard. "
                 + "If all comparisons are true, the operations in 'then' run. Otherwise the operations in 'else' run. "
@@ -473,7 +473,7 @@ internal static class Operations
             Problems = OfTransactions,
             Curl = "-L -d '{\"then\":[{\"op\":\"add\",\"key\":\"{bank}ann\",\"value\":30}]}' ADDRESS/txn",
         },
-        .. Read("/cluster", Rights.Observe, Cluster, "List the shards with their slots, leaders and members",
+        .. Read("/cluster", Rights.Observe, Apps.No, Cluster, "List the shards with their slots, leaders and members",
             QueryParameters.OfCluster,
             [new(200, "one object per shard, sorted by first slot", new Content(Json, "a shard",
                 new("apiAddr", "string",
@@ -515,7 +515,7 @@ internal static class Operations
                 IsArray = true,
             })],
             [NodeUnknown, NodeSilent], "ADDRESS/cluster"),
-        .. Read("/backup", AccessGate.ToBackUp, Cluster, "Download the data of this node's shard, for a backup",
+        .. Read("/backup", AccessGate.ToBackUp, Apps.No, Cluster, "Download the data of this node's shard, for a backup",
             QueryParameters.OfBackup,
             [
                 new(200, "a consistent snapshot of the shard's slots. If the end marker is missing, the response was truncated",
@@ -528,25 +528,26 @@ internal static class Operations
             ],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, RevisionNotReached, NoLeader, NoQuorum,
                 ShuttingDown, QueueTimeout, Overloaded, NodeUnknown, NodeSilent], "-L -o part.gache ADDRESS/backup"),
-        new("POST", "/backup/done", AccessGate.ToBackUp, Cluster, "Report a completed backup")
+        new("POST", "/backup/done", AccessGate.ToBackUp, Apps.No, Cluster, "Report a completed backup")
         {
             Words = "gache backup sends this request. Each node then reports the time of the backup in LASTSAVE and in a metric.",
             Answers = [new(204, "the time is recorded")],
         },
-        new("POST", "/backup/archive", AccessGate.ToBackUp, Cluster, "Report the archive's newest restore point")
+        new("POST", "/backup/archive", AccessGate.ToBackUp, Apps.No, Cluster, "Report the archive's newest restore point")
         {
             Words = "gache backup --follow sends this request regularly. The nodes raise an alarm when the reports stop.",
             Parameters = QueryParameters.OfArchive,
             Answers = [new(204, "the report is recorded")],
             Problems = [ParameterUnknown, ParameterAmbiguous, ParameterMalformed],
         },
-        new("POST", "/cluster/move", Rights.Operate, Cluster, "Move slots to a shard, without downtime")
+        new("POST", "/cluster/move", Rights.Operate, Apps.No, Cluster, "Move slots to a shard, without downtime")
         {
             Body = OperatorForms.ToMove,
             Answers = [new(202, "the moves have begun", new Content(Json, "the number of slots", OperatorForms.Moving)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, OptionsDiffer, SlotsThere, SlotsBusy, SlotMoving, MemberTooOld],
         },
-        new("DELETE", "/cluster/move", Rights.Operate, Cluster, "Cancel the moves of slots that still belong to their source shard")
+        new("DELETE", "/cluster/move", Rights.Operate, Apps.No, Cluster,
+            "Cancel the moves of slots that still belong to their source shard")
         {
             Body = OperatorForms.ToKeep,
             Answers =
@@ -557,13 +558,13 @@ internal static class Operations
             ],
             Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, SlotMoving],
         },
-        .. Read("/cluster/moves", Rights.Observe, Cluster, "List the slots that are moving between shards",
+        .. Read("/cluster/moves", Rights.Observe, Apps.No, Cluster, "List the slots that are moving between shards",
             QueryParameters.OfMoves,
             [new(200, "the slot moves, as reported by the leader of each shard", new Content(
                 Json, "the moves", OperatorForms.Moves, OperatorForms.Importing, OperatorForms.Left, OperatorForms.CommandsAcrossSlots,
                 OperatorForms.Unreachable, SlotReportText.Report)), Elsewhere],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, NoLeader, NoQuorum, ShuttingDown, QueueTimeout, Overloaded, RoutingLoop], "ADDRESS/cluster/moves"),
-        new("POST", "/cluster/members", Rights.Operate, Cluster, "Add a member to a shard, or remove one")
+        new("POST", "/cluster/members", Rights.Operate, Apps.No, Cluster, "Add a member to a shard, or remove one")
         {
             Body = OperatorForms.ToChangeMembers,
             Answers =
@@ -573,20 +574,20 @@ internal static class Operations
             ],
             Problems = [.. OfOperators, ShardUnknown, NodeUnknown, LastVoter, NoVoter, ChangeUnderWay, AddressInUse, NotReachable, WrongShard],
         },
-        new("POST", "/cluster/transfer", Rights.Operate, Cluster, "Transfer the leadership of a shard")
+        new("POST", "/cluster/transfer", Rights.Operate, Apps.No, Cluster, "Transfer the leadership of a shard")
         {
             Body = OperatorForms.ToTransfer,
             Answers = [new(202, "another voter is now the leader", new Content(Json, "the shard and its leader", OperatorForms.LedShard, OperatorForms.Leader)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, NodeUnknown, LastVoter, NoVoter, ChangeUnderWay],
         },
-        new("POST", "/cluster/upgrade", Rights.Operate, Cluster, "Complete a shard's rolling upgrade")
+        new("POST", "/cluster/upgrade", Rights.Operate, Apps.No, Cluster, "Complete a shard's rolling upgrade")
         {
             Words = "Send this request after you have upgraded all nodes of the shard. Afterwards, the nodes cannot be downgraded.",
             Body = OperatorForms.ToUpgrade,
             Answers = [new(200, "the shard runs at the new feature level", new Content(Json, "the shard and its feature level", OperatorForms.LedShard, OperatorForms.LevelBefore, OperatorForms.LevelAfter)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, MemberTooOld, SlotsBusy],
         },
-        new("POST", "/cluster/init", Rights.Operate, Cluster, "Create a cluster from nodes that run with --bootstrap manual")
+        new("POST", "/cluster/init", Rights.Operate, Apps.No, Cluster, "Create a cluster from nodes that run with --bootstrap manual")
         {
             Words = "The request allows this node to bootstrap a cluster during the next ten seconds. "
                 + "Repeat the request until it returns 200. An existing cluster is not changed.",
@@ -599,7 +600,7 @@ internal static class Operations
             ],
             Problems = [NotServing, RestoreConflict],
         },
-        new("GET", RestoreEndpoint.Path, Rights.Admin, Cluster, "Check whether a shard can be restored to this node")
+        new("GET", RestoreEndpoint.Path, Rights.Admin, Apps.No, Cluster, "Check whether a shard can be restored to this node")
         {
             Words = "gache cluster init --from sends this request to all nodes. "
                 + "It sends the other restore requests only to the first node of each shard.",
@@ -622,7 +623,7 @@ internal static class Operations
             "the node is the first member of the shard"),
         RestoreStep("DELETE", RestoreEndpoint.Path, "Finish a restore after all restored shards are serving",
             "the node has cleared its record of the restore"),
-        new("POST", "/cluster/maintenance", Rights.Operate, Cluster, "Pause a shard's automatic repairs")
+        new("POST", "/cluster/maintenance", Rights.Operate, Apps.No, Cluster, "Pause a shard's automatic repairs")
         {
             Words = "During the pause, the shard does not remove members or promote a --spare to voter. "
                 + "A later request replaces the duration of the pause.",
@@ -635,7 +636,7 @@ internal static class Operations
             ],
             Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
         },
-        new("POST", "/cluster/voters", Rights.Operate, Cluster, "Set the number of voters of a shard")
+        new("POST", "/cluster/voters", Rights.Operate, Apps.No, Cluster, "Set the number of voters of a shard")
         {
             Words = "If the shard has more members than this number, the extra members become learners (non-voting members). "
                 + "The shard promotes or demotes members in the background, after the response.",
@@ -647,7 +648,7 @@ internal static class Operations
             ],
             Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
         },
-        new("POST", "/cluster/adopt", Rights.Operate, Cluster, "Reassign the slots of a permanently lost shard to other shards")
+        new("POST", "/cluster/adopt", Rights.Operate, Apps.No, Cluster, "Reassign the slots of a permanently lost shard to other shards")
         {
             Words = "Slots that were moving to the lost shard return to their source shard. All other slots of the lost shard start empty. "
                 + "If nodes of the lost shard come back, they do not vote or serve requests.",
@@ -660,13 +661,13 @@ internal static class Operations
             ],
             Problems = [.. OfOperators, ShardUnknown, NodeAlive, SlotMoving, MemberTooOld],
         },
-        new("POST", "/cluster/forget", Rights.Operate, Cluster, "Remove a permanently lost node from the list of known nodes")
+        new("POST", "/cluster/forget", Rights.Operate, Apps.No, Cluster, "Remove a permanently lost node from the list of known nodes")
         {
             Body = OperatorForms.ToForget,
             Answers = [new(200, "all nodes remove the lost node from their lists", new Content(Json, "the node", OperatorForms.Forgotten))],
             Problems = [.. OfOperators, NodeUnknown, NodeAlive],
         },
-        .. Read("/access", Rights.Admin, Access, "List the users with their permissions",
+        .. Read("/access", Rights.Admin, Apps.No, Access, "List the users with their permissions",
             [],
             [new(200, "this node's copy of the user list", new Content(Json, "the users",
                 new("revision", "integer", "the revision of the list; equal revisions mean equal lists") { IsRequired = true },
@@ -675,7 +676,7 @@ internal static class Operations
                 new("users", "array",
                     "the users, sorted by name") { IsRequired = true, Item = new("", "object", "a user") { Fields = UserFields } }))],
             [ParameterUnknown], "-K op.curl ADDRESS/access"),
-        new("POST", "/access", Rights.Admin, Access, "Sign the user list with the cluster key")
+        new("POST", "/access", Rights.Admin, Apps.No, Access, "Sign the user list with the cluster key")
         {
             Words = "Use this request to approve users that were created before the cluster had a cluster key. "
                 + "The client must log in with the cluster key, as gache access sign does.",
@@ -687,13 +688,13 @@ internal static class Operations
             Problems = [.. OfAccess, PreconditionFailed],
             Curl = "-K op.curl -d '{\"unsigned\":\"9f86d081\"}' ADDRESS/access",
         },
-        .. Read("/access/me", Rights.None, Access, "Show your user and its permissions",
+        .. Read("/access/me", Rights.None, Apps.Yes, Access, "Show your user and its permissions",
             [],
             [new(200, "the user", new Content(Json, "the user",
                 [new("name", "string", "the user's name, or 'anyone' if the client has not logged in") { IsRequired = true },
                     new("token", "string", "the id of the token"), TokenEnds, .. RightFields, .. RuleFields]))],
             [ParameterUnknown], "-K ann.curl ADDRESS/access/me"),
-        new("PUT", "/access/{name}", Rights.Admin, Access, "Create a user, or replace its permissions")
+        new("PUT", "/access/{name}", Rights.Admin, Apps.No, Access, "Create a user, or replace its permissions")
         {
             Words = "The user's tokens stay valid. Permissions that you leave out are revoked. "
                 + "Running requests that need a revoked permission are cancelled.",
@@ -703,14 +704,14 @@ internal static class Operations
             Problems = OfAccess,
             Curl = "-K op.curl -X PUT -d '{\"read\":[\"shop/\"]}' ADDRESS/access/shop",
         },
-        new("DELETE", "/access/{name}", Rights.Admin, Access, "Remove a user with its tokens")
+        new("DELETE", "/access/{name}", Rights.Admin, Apps.No, Access, "Remove a user with its tokens")
         {
             Parameters = [UserName],
             Answers = [new(204, "the user was removed, or did not exist", null, AccessRevision)],
             Problems = OfAccess,
             Curl = "-K op.curl -X DELETE ADDRESS/access/nobody",
         },
-        new("POST", "/access/{name}/tokens", Rights.Admin, Access, "Create a login token for a user")
+        new("POST", "/access/{name}/tokens", Rights.Admin, Apps.No, Access, "Create a login token for a user")
         {
             Words = "The token is shown only in this response. The cluster stores only a hash of the token.",
             Parameters = [UserName],
@@ -731,14 +732,14 @@ internal static class Operations
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X POST ADDRESS/access/shop/tokens",
         },
-        new("DELETE", "/access/{name}/tokens", Rights.Admin, Access, "Revoke all tokens of a user")
+        new("DELETE", "/access/{name}/tokens", Rights.Admin, Apps.No, Access, "Revoke all tokens of a user")
         {
             Parameters = [UserName],
             Answers = [new(204, "the tokens were revoked", null, AccessRevision)],
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X DELETE ADDRESS/access/shop/tokens",
         },
-        new("DELETE", "/access/{name}/tokens/{id}", Rights.Admin, Access, "Revoke a token")
+        new("DELETE", "/access/{name}/tokens/{id}", Rights.Admin, Apps.No, Access, "Revoke a token")
         {
             Parameters = [UserName, TokenId],
             Answers = [new(204, "the token was revoked", null, AccessRevision)],
@@ -746,7 +747,7 @@ internal static class Operations
             Curl = "-K op.curl -X DELETE ADDRESS/access/shop/tokens/3f9ac1d2",
         },
         .. ApplicationOperations.All(OfAccess),
-        .. Read("/nodes", Rights.None, Cluster, "List the addresses of all nodes, for clients", [],
+        .. Read("/nodes", Rights.None, Apps.Yes, Cluster, "List the addresses of all nodes, for clients", [],
             [new(200, "the nodes", new Content(Json, "the nodes",
                 new("cluster", "string", "the cluster's id") { IsRequired = true },
                 new("nodes", "array",
@@ -755,8 +756,9 @@ internal static class Operations
                     Item = new("", "string", "an address"),
                 }))],
             [NotServing], "ADDRESS/nodes"),
-        .. Read("/livez", Rights.None, Health, "Liveness check: the process works", [], [new(200, "ok", new Content(Plain, "ok"))], [], "ADDRESS/livez"),
-        .. Read("/readyz", Rights.None, Health, "Readiness check: this node can serve requests",
+        .. Read("/livez", Rights.None, Apps.Yes, Health,
+            "Liveness check: the process works", [], [new(200, "ok", new Content(Plain, "ok"))], [], "ADDRESS/livez"),
+        .. Read("/readyz", Rights.None, Apps.Yes, Health, "Readiness check: this node can serve requests",
             [Scope],
             [new(200, "ready, perhaps with warnings", new Content(
                     Plain,
@@ -764,39 +766,39 @@ internal static class Operations
                     + "Users without the permission --observe see only the number of alarms")),
                 new(503, "not ready", new Content(Plain, "one line per reason"))],
             [ParameterUnknown], "'ADDRESS/readyz?scope=cluster'"),
-        .. Read(AlarmsPage.Path, Rights.Observe, Health, "List the alarms of all nodes", [],
+        .. Read(AlarmsPage.Path, Rights.Observe, Apps.No, Health, "List the alarms of all nodes", [],
             [new(200, "the alarms, each listed once. An unresponsive node delays the response by one second", AlarmsPage.Report)],
             [ParameterUnknown], "ADDRESS/cluster/alarms"),
-        .. Read("/metrics", Rights.Observe, Health, "Read the metrics for Prometheus", [],
+        .. Read("/metrics", Rights.Observe, Apps.No, Health, "Read the metrics for Prometheus", [],
             [new(200, "the metrics, which docs/observing.md describes",
                 new Content("text/plain; version=0.0.4", "the Prometheus text format, or OpenMetrics if the Accept header requests it"))],
             [], "ADDRESS/metrics"),
-        .. Read("/top", Rights.Observe, Health, "Find hot and large keys, slow commands and clients", QueryParameters.OfTop,
+        .. Read("/top", Rights.Observe, Apps.No, Health, "Find hot and large keys, slow commands and clients", QueryParameters.OfTop,
             [new(200, "the statistics of all nodes. The first request takes one second, because it collects samples", TopFields.Report)],
             [ParameterUnknown, ParameterAmbiguous, ParameterMalformed, UserUnknown], "ADDRESS/top"),
-        .. Read("/", Rights.None, Documents, "Show short usage examples for curl", [],
+        .. Read("/", Rights.None, Apps.Yes, Documents, "Show short usage examples for curl", [],
             [new(200, "a page", new Content(Plain, "the examples"))], [], "ADDRESS/"),
-        .. Read("/openapi.json", Rights.None, Documents, "Get this API description as OpenAPI JSON", [],
+        .. Read("/openapi.json", Rights.None, Apps.Yes, Documents, "Get this API description as OpenAPI JSON", [],
             [new(200, "OpenAPI 3.1", new Content(Json, "the document",
                 new("openapi", "string", "3.1.x") { IsRequired = true }, new("paths", "object", "all operations") { IsRequired = true },
                 new("info", "object", "name and version"), new("servers", "array", "this node"),
                 new("components", "object", "shared schemas and authentication schemes")))],
             [], "ADDRESS/openapi.json"),
-        .. Read("/docs", Rights.None, Documents, "Show this API description as a web page", [],
+        .. Read("/docs", Rights.None, Apps.Yes, Documents, "Show this API description as a web page", [],
             [new(200, "a page", new Content("text/html; charset=utf-8",
                 "the API reference. It uses the Scalar viewer if JavaScript is enabled, and plain HTML otherwise"))],
             [], "ADDRESS/docs"),
-        .. Read(ScalarScript.Path, Rights.None, Documents, "Load the script of the /docs page", [],
+        .. Read(ScalarScript.Path, Rights.None, Apps.Yes, Documents, "Load the script of the /docs page", [],
             [new(200, "the script of the Scalar viewer, served by this node", new Content("text/javascript; charset=utf-8", "a script"))],
             [], $"--compressed ADDRESS{ScalarScript.Path}"),
-        .. Read(UiPage.Path, Rights.None, Documents, "View the cluster and its keys in a browser", [],
+        .. Read(UiPage.Path, Rights.None, Apps.Yes, Documents, "View the cluster and its keys in a browser", [],
             [new(200, "a web page. Loading the page needs no login, but reading its data does",
                 new Content("text/html; charset=utf-8", "a page"))],
             [], $"ADDRESS{UiPage.Path}"),
-        .. Read(UiPage.FilePath, Rights.None, Documents, "Load a file of the /ui page", [UiFile],
+        .. Read(UiPage.FilePath, Rights.None, Apps.Yes, Documents, "Load a file of the /ui page", [UiFile],
             [new(200, "the file", new Content("text/javascript; charset=utf-8", "a script, a style sheet or a picture"))],
             [PathUnknown], $"--compressed ADDRESS{UiPage.Path}/main.js"),
-        new("POST", "/join", Rights.Operate, ForNodes, "Join this node's shard")
+        new("POST", "/join", Rights.Operate, Apps.No, ForNodes, "Join this node's shard")
         {
             Words = "A node with --raft-join sends this request automatically.",
             Body = new Content(Json, "the new member", new("addr", "string", "its raft address") { IsRequired = true }, new("id", "string", "its id"), new("api", "string", "its API address"),
@@ -813,16 +815,17 @@ internal static class Operations
             Answers = [new(202, "the node has joined as a learner. It becomes a voter when it has caught up", Joined)],
             Problems = OfJoins,
         },
-        new("GET", "/join", Rights.Operate, ForNodes, "Join this node's shard (legacy form)")
+        new("GET", "/join", Rights.Operate, Apps.No, ForNodes, "Join this node's shard (legacy form)")
         {
             Parameters = [JoinerAddress],
             Answers = [new(202, "the same response as for POST /join", Joined)],
             Problems = OfJoins,
         },
-        new("HEAD", "/join", Rights.Operate, ForNodes, "Check that the /join endpoint exists") { Answers = [new(200, "nothing was done")] },
-        .. Read("/join/folder", Rights.Operate, ForNodes, "Check whether this node has ever been in contact with a shard", [],
+        new("HEAD", "/join", Rights.Operate, Apps.No, ForNodes,
+            "Check that the /join endpoint exists") { Answers = [new(200, "nothing was done")] },
+        .. Read("/join/folder", Rights.Operate, Apps.No, ForNodes, "Check whether this node has ever been in contact with a shard", [],
             [new(200, "the state of this node's data directory", Folder)], [NotServing], ""),
-        new("POST", "/join/folder", Rights.Operate, ForNodes, "Request this node's exclusive consent to bootstrap a shard")
+        new("POST", "/join/folder", Rights.Operate, Apps.No, ForNodes, "Request this node's exclusive consent to bootstrap a shard")
         {
             Body = new Content(Json, "the proposed bootstrap", new("shard", "string", "the shard's id") { IsRequired = true },
                 new("id", "string", "the id of the node that creates the shard") { IsRequired = true },
@@ -845,19 +848,18 @@ internal static class Operations
         return "other";
     }
 
-    /// <summary>
-    /// Returns the rights that a request needs. A method that is not in the table needs all rights that the other methods of its path need.
-    /// </summary>
+    /// <summary>Returns the rights that a request needs, and whether applications may send it.</summary>
+    /// <remarks>A method that is not in the table must meet the conditions of all other methods of its path.</remarks>
     /// <returns>Null if the path is not in the table.</returns>
-    public static Rights? NeedsOf(string method, ReadOnlySpan<char> path)
+    public static (Rights Needs, Apps Apps)? AccessOf(string method, ReadOnlySpan<char> path)
     {
-        if (path is "" or "/key") return Rights.None; // OPTIONS *, and a path that is answered only with a hint
-        Rights? all = null;
+        if (path is "" or "/key") return (Rights.None, Apps.Yes); // OPTIONS *, and a path that is answered only with a hint
+        (Rights Needs, Apps Apps)? all = null;
         foreach (ApiOperation operation in All)
         {
             if (!IsOf(operation.Path, path)) continue;
-            if (operation.Method == method) return operation.Needs;
-            all = (all ?? Rights.None) | operation.Needs;
+            if (operation.Method == method) return (operation.Needs, operation.Apps);
+            all = ((all?.Needs ?? Rights.None) | operation.Needs, all?.Apps == Apps.No ? Apps.No : operation.Apps);
         }
 
         return all;
@@ -866,7 +868,7 @@ internal static class Operations
     private static Problem[] RestoreProblems => [NotServing, RestoreConflict, ParameterUnknown, ParameterAmbiguous, ParameterMalformed];
 
     private static ApiOperation RestoreStep(string method, string path, string summary, string done) =>
-        new(method, path, Rights.Admin, Cluster, summary)
+        new(method, path, Rights.Admin, Apps.No, Cluster, summary)
         {
             Parameters = RestoreForms.OfStep, Answers = [new(204, done)], Problems = RestoreProblems,
         };
@@ -949,10 +951,13 @@ internal static class Operations
     /// <summary>Describes a page that is only read: GET, and HEAD without the body.</summary>
     /// <summary>Returns the rows of GET and HEAD for a path.</summary>
     public static ApiOperation[] Read(
-        string path, Rights needs, string group, string summary, IReadOnlyList<Parameter> parameters, ApiAnswer[] answers,
+        string path, Rights needs, Apps apps, string group, string summary, IReadOnlyList<Parameter> parameters, ApiAnswer[] answers,
         Problem[] problems, string curl) =>
     [
-        new("GET", path, needs, group, summary) { Parameters = parameters, Answers = answers, Problems = problems, Curl = curl },
-        new("HEAD", path, needs, group, summary + ", without the body") { Parameters = parameters, Answers = [.. answers.Select(answer => answer with { Body = null })], Problems = problems },
+        new("GET", path, needs, apps, group, summary) { Parameters = parameters, Answers = answers, Problems = problems, Curl = curl },
+        new("HEAD", path, needs, apps, group, summary + ", without the body")
+        {
+            Parameters = parameters, Answers = [.. answers.Select(answer => answer with { Body = null })], Problems = problems,
+        },
     ];
 }

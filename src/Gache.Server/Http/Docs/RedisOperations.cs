@@ -66,10 +66,11 @@ internal static class RedisOperations
 
     private static Rights NeedsOf(string method) => method == "POST" ? Rights.Read | Rights.Write : Rights.Read;
 
-    private static ApiOperation Of(string method, string path, string summary) => new(method, path, NeedsOf(method), Group, summary)
-    {
-        Parameters = path == RedisPath.Spelled ? [Command, Encoding] : [Encoding], Answers = [Replied, Failed], Problems = Problems,
-    };
+    private static ApiOperation Of(string method, string path, string summary) =>
+        new(method, path, NeedsOf(method), Apps.Yes, Group, summary)
+        {
+            Parameters = path == RedisPath.Spelled ? [Command, Encoding] : [Encoding], Answers = [Replied, Failed], Problems = Problems,
+        };
 
     private static ApiOperation OfMany(string path, string summary) => Of("POST", path, summary) with
     {
