@@ -27,6 +27,7 @@ using Gache.Redis.Tracking;
 using Gache.Redis.Transactions;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Store;
 
 namespace Gache.Redis;
 
@@ -296,7 +297,7 @@ internal sealed class RedisHost : IDisposable
         if (node.Top.Sample is { } sample && Sentinel is null)
             RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
 
-        if (session.Application != 0 && node.Top.SampleOf(session.Application) is { } own && Sentinel is null)
+        if (session.Scope.IsApplication && node.Top.SampleOf(session.Scope) is { } own && Sentinel is null)
             RedisSampling.Count(own, session, command, args, outcome.Error, microseconds);
 
         // Searches and long reads run beside the shard, and hold no other client (P18, P20).
@@ -316,11 +317,11 @@ internal sealed class RedisHost : IDisposable
     public void EndedInTransaction(in Invocation command, in CommandOutcome outcome)
     {
         CountOutcome(command.Row, command.Args, outcome);
-        int application = Store.Databases.ApplicationOf(command.Database);
-        node.Top.SampleOf(application)?.CountKeys(command.Database, command.Row, command.Args);
+        Scope scope = command.Scope;
+        node.Top.SampleOf(scope)?.CountKeys(command.Database, command.Row, command.Args);
         if (outcome.Error is not { } error) return;
-        node.Top.Sample?.CountError(ErrorLabel.Of(command.Row.Name, error), application);
-        if (application != 0) node.Top.SampleOf(application)?.CountError(ErrorLabel.Of(command.Row.Name, error), application);
+        node.Top.Sample?.CountError(ErrorLabel.Of(command.Row.Name, error), scope);
+        if (scope.IsApplication) node.Top.SampleOf(scope)?.CountError(ErrorLabel.Of(command.Row.Name, error), scope);
     }
 
     /// <summary>Disconnects slow clients that hold a part of <see cref="Answers"/>.</summary>
@@ -358,7 +359,7 @@ internal sealed class RedisHost : IDisposable
     {
         if (call is not { RunMicroseconds: >= SlowClientAlarm.LeastMicroseconds, Client: { } client, Commands: [var first, ..] }) return;
         IPAddress? host = IPEndPoint.TryParse(client, out IPEndPoint? address) ? address.Address : null;
-        string user = FindApplication(Store.Databases.ApplicationOf(first.Database))?.Name ?? "";
+        string user = FindApplication(first.Scope.Application)?.Name ?? "";
         node.SlowClients.Count(clientId: null, host, user, name: "", call.IsTransaction ? "EXEC" : first.Row.Name, call.RunMicroseconds);
     }
 

@@ -115,6 +115,9 @@ internal sealed class RedisSession : IDisposable
     /// <inheritdoc cref="RedisLogin.Application"/>
     public int Application => login.Application;
 
+    /// <inheritdoc cref="RedisLogin.Scope"/>
+    public Scope Scope => login.Scope;
+
     /// <summary>The counters of that application; null for a user.</summary>
     public ApplicationCounters? Usage { get; private set; }
 
@@ -126,7 +129,7 @@ internal sealed class RedisSession : IDisposable
 
     /// <summary>True if this client sees the node as <c>--redis-mode standalone</c> shows it (CLIENT STANDALONE).</summary>
     /// <remarks>An application always does. Its clients cannot compute the slots of its keys.</remarks>
-    public bool IsStandalone { get => field || Application != 0; set; }
+    public bool IsStandalone { get => field || Scope.IsApplication; set; }
 
     /// <summary>True if this client surely is in cluster mode: it sees a cluster, and gets MOVED.</summary>
     /// <remarks>It asks each master and adds the answers up, so this node speaks only for itself and its shard.</remarks>
@@ -461,7 +464,7 @@ internal sealed class RedisSession : IDisposable
     public void FollowLogin()
     {
         if (credit is not null && credit.Client != Client) credit = null;
-        ApplicationCounters? next = Application == 0 ? null : host.Node.Usage.CountersOf(Application);
+        ApplicationCounters? next = Scope.IsApplication ? host.Node.Usage.CountersOf(Application) : null;
         if (next == Usage) return;
         Usage?.CountConnection(-1);
         (Usage = next)?.CountConnection(1);

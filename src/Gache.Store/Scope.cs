@@ -44,6 +44,16 @@ public readonly record struct Scope
     /// <summary>Returns the owner of a stored key. Only <see cref="All"/> includes that of gache's own keys.</summary>
     public static Scope OfKey(ReadOnlySpan<byte> key) => OfDatabase(Databases.Of(key));
 
+    /// <summary>Reads what <see cref="WriteTo"/> wrote.</summary>
+    public static Scope Read(ref ByteReader reader) => new((int)reader.ReadUInt32());
+
+    /// <summary>Writes the scope in four bytes. An application is its id.</summary>
+    public void WriteTo(ByteWriter writer)
+    {
+        ArgumentNullException.ThrowIfNull(writer);
+        writer.WriteUInt32((uint)id);
+    }
+
     /// <summary>Returns true if this is the other scope, or <see cref="All"/>.</summary>
     public bool Includes(Scope other) => id == AllId || id == other.id;
 

@@ -1,3 +1,4 @@
+using Gache.Store;
 using Gache.Store.Slots;
 
 namespace Gache.Commands.Channels;
@@ -34,10 +35,10 @@ internal static class ChannelCommands
     {
         if (!context.AllowsChannel(KeyAccess.Write, args.Span(1)))
             context.Refuse(CommandErrors.NoRight("channel", KeyAccess.Write, args.Span(1)));
-        else if (Topics.ErrorOfName(args.Span(1), context.Application) is { } tooLong) context.Fail(tooLong);
+        else if (Topics.ErrorOfName(args.Span(1), context.Scope) is { } tooLong) context.Fail(tooLong);
         else if (context.Fits(args.Span(2).Length))
         {
-            byte[] topic = Topics.Of(kind, args.Span(1), context.Application);
+            byte[] topic = Topics.Of(kind, args.Span(1), context.Scope);
             context.Stored.Publish(topic, args.Span(2));
             context.Reply.Number(context.Subscribers.ReceiversOf(topic, context.Stored));
         }
@@ -49,7 +50,7 @@ internal static class ChannelCommands
         else if (args.Is(1, "SHARDCHANNELS"u8) && args.Count <= 3) List(context, args, TopicKind.Shard);
         else if (args.Is(1, "NUMSUB"u8)) Count(context, args, TopicKind.Channel);
         else if (args.Is(1, "SHARDNUMSUB"u8)) Count(context, args, TopicKind.Shard);
-        else if (args.Is(1, "NUMPAT"u8) && args.Count == 2) context.Reply.Number(context.Subscribers.PatternsOf(context.Application));
+        else if (args.Is(1, "NUMPAT"u8) && args.Count == 2) context.Reply.Number(context.Subscribers.PatternsOf(context.Scope));
         else context.Fail(Unknown(args.Text(1)));
 
         static RespError Unknown(string name) => new(
@@ -60,7 +61,7 @@ internal static class ChannelCommands
     private static void List(CommandContext context, in RespArgs args, TopicKind kind)
     {
         List<byte[]> found = [];
-        foreach (byte[] topic in context.Subscribers.List(kind, context.Application, context.Stored))
+        foreach (byte[] topic in context.Subscribers.List(kind, context.Scope, context.Stored))
         {
             if (context.Keys.IsRefused) return;
             bool isWanted = args.Count == 2 || Glob.IsMatch(args.Span(2), Topics.NameOf(topic), context.Stored);
@@ -78,7 +79,7 @@ internal static class ChannelCommands
         {
             if (!MaySee(context, args.Span(i))) context.Refuse(CommandErrors.NoRight("channel", KeyAccess.Read, args.Span(i)));
             context.Reply.Bulk(args.Span(i));
-            context.Reply.Number(context.Subscribers.Of(Topics.Of(kind, args.Span(i), context.Application)));
+            context.Reply.Number(context.Subscribers.Of(Topics.Of(kind, args.Span(i), context.Scope)));
         }
     }
 

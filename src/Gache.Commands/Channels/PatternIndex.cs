@@ -1,11 +1,12 @@
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Commands.Channels;
 
 /// <summary>Maps patterns to values, and finds the patterns that a channel must be compared with. The caller must lock it.</summary>
 /// <remarks>
 /// It is a radix tree of the patterns' literal prefixes. A channel can match only the patterns on one path from the root. So the cost
-/// of a message is the weight of that path, however many other patterns exist. Each application has a tree of its own (P13).
+/// of a message is the weight of that path, however many other patterns exist. Each scope has a tree of its own (P13).
 /// </remarks>
 /// <typeparam name="T">The value of a pattern.</typeparam>
 public sealed class PatternIndex<T>
@@ -13,7 +14,7 @@ public sealed class PatternIndex<T>
     private const int WeightOfPattern = 32;
     private const int WeightOfBacktracking = 64; // for each byte of a pattern that goes on after a star
 
-    private readonly Dictionary<int, Node> roots = []; // by application; only those with patterns
+    private readonly Dictionary<Scope, Node> roots = []; // only those with patterns
 
     /// <summary>The number of patterns.</summary>
     public int Count { get; private set; }
@@ -32,11 +33,11 @@ public sealed class PatternIndex<T>
         }
     }
 
-    /// <summary>Returns the number of an application's patterns.</summary>
-    public int CountOf(int application) => roots.GetValueOrDefault(application)?.Count ?? 0;
+    /// <summary>Returns the number of a scope's patterns.</summary>
+    public int CountOf(Scope scope) => roots.GetValueOrDefault(scope)?.Count ?? 0;
 
-    /// <summary>Returns the highest cost of an application's patterns for one channel. Long or backtracking ones weigh more.</summary>
-    public long HeaviestPathOf(int application) => roots.GetValueOrDefault(application)?.HeaviestPath ?? 0;
+    /// <summary>Returns the highest cost of a scope's patterns for one channel. Long or backtracking ones weigh more.</summary>
+    public long HeaviestPathOf(Scope scope) => roots.GetValueOrDefault(scope)?.HeaviestPath ?? 0;
 
     /// <summary>Returns the value of a pattern's topic; the default if it is missing.</summary>
     public T? Find(byte[] topic) => Descend(topic, out _)?.Patterns is { } patterns ? patterns.GetValueOrDefault(topic) : default;
@@ -44,7 +45,7 @@ public sealed class PatternIndex<T>
     /// <summary>Adds a pattern's topic, or replaces its value. Do not change the array after this call.</summary>
     public void Set(byte[] topic, T value)
     {
-        if (!roots.ContainsKey(Topics.ApplicationOf(topic))) roots.Add(Topics.ApplicationOf(topic), new Node([], parent: null));
+        if (!roots.ContainsKey(Topics.ScopeOf(topic))) roots.Add(Topics.ScopeOf(topic), new Node([], parent: null));
         Node node = Descend(topic, out ReadOnlySpan<byte> rest)!;
         if (node.ChildAt(rest) is { } diverging)
         {
@@ -66,14 +67,14 @@ public sealed class PatternIndex<T>
         Weigh(node, topic, change: -1);
         if (node.Patterns.Count == 0) node.Patterns = null;
         for (; node is { Patterns: null, Children.Length: < 2, Parent: { } parent }; node = parent) node.Dissolve();
-        if (CountOf(Topics.ApplicationOf(topic)) == 0) roots.Remove(Topics.ApplicationOf(topic));
+        if (CountOf(Topics.ScopeOf(topic)) == 0) roots.Remove(Topics.ScopeOf(topic));
     }
 
     /// <summary>Adds the patterns whose literal prefix the name of a channel's topic has to a list. No other pattern can match.</summary>
     public void FindCandidates(ReadOnlySpan<byte> topic, ICollection<KeyValuePair<byte[], T>> found)
     {
         ReadOnlySpan<byte> channel = Topics.NameOf(topic);
-        Node? root = roots.GetValueOrDefault(Topics.ApplicationOf(topic));
+        Node? root = roots.GetValueOrDefault(Topics.ScopeOf(topic));
         for (Node? node = root; node is not null && channel.StartsWith(node.Label); node = node.ChildAt(channel))
         {
             channel = channel[node.Label.Length..];
@@ -85,7 +86,7 @@ public sealed class PatternIndex<T>
     /// <summary>Returns the deepest node on the path of a pattern's literal prefix, and the part of that prefix below it.</summary>
     private Node? Descend(byte[] topic, out ReadOnlySpan<byte> rest)
     {
-        Node? node = roots.GetValueOrDefault(Topics.ApplicationOf(topic));
+        Node? node = roots.GetValueOrDefault(Topics.ScopeOf(topic));
         rest = Glob.BeginningOf(Topics.NameOf(topic));
         while (node?.ChildAt(rest) is { } child && rest.StartsWith(child.Label))
         {
@@ -100,7 +101,7 @@ public sealed class PatternIndex<T>
     {
         bool backtracks = topic.AsSpan().TrimEnd((byte)'*').Contains((byte)'*');
         Count += change;
-        roots[Topics.ApplicationOf(topic)].Count += change;
+        roots[Topics.ScopeOf(topic)].Count += change;
         changed.Weight += change * (WeightOfPattern + (topic.Length * (backtracks ? WeightOfBacktracking : 1)));
         for (Node? node = changed; node is not null; node = node.Parent)
         {

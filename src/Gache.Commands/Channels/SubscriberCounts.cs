@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Effects;
 
 namespace Gache.Commands.Channels;
@@ -17,10 +18,10 @@ public sealed class SubscriberCounts
     /// <summary>Counts that stay empty, for commands that run where no channel exists.</summary>
     internal static SubscriberCounts None { get; } = new();
 
-    /// <summary>Returns the number of different patterns of an application.</summary>
-    internal int PatternsOf(int application)
+    /// <summary>Returns the number of different patterns of a scope.</summary>
+    internal int PatternsOf(Scope scope)
     {
-        lock (gate) return patterns.CountOf(application);
+        lock (gate) return patterns.CountOf(scope);
     }
 
     /// <summary>Adds subscribers to a topic, or removes some.</summary>
@@ -64,14 +65,14 @@ public sealed class SubscriberCounts
         }
     }
 
-    /// <summary>Returns the topics of an application's channels of a kind that have subscribers. The running command pays.</summary>
-    internal byte[][] List(TopicKind kind, int application, Keyspace keys)
+    /// <summary>Returns the topics of a scope's channels of a kind that have subscribers. The running command pays.</summary>
+    internal byte[][] List(TopicKind kind, Scope scope, Keyspace keys)
     {
         lock (gate)
         {
             keys.Spend((long)channels.Count * WorkOfTopic);
             if (keys.IsRefused) return [];
-            return [.. channels.Keys.Where(topic => Topics.KindOf(topic) == kind && Topics.ApplicationOf(topic) == application)];
+            return [.. channels.Keys.Where(topic => Topics.KindOf(topic) == kind && Topics.ScopeOf(topic) == scope)];
         }
     }
 }

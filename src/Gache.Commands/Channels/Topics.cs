@@ -33,26 +33,26 @@ public static class Topics
     private const int KeptCapacity = 16;
 
     /// <summary>Returns the error for a name that is too long; else null. The id of an application counts.</summary>
-    public static RespError? ErrorOfName(ReadOnlySpan<byte> name, int application) =>
-        MaxNameBytes - (application == 0 ? 0 : IdBytes) is var most && name.Length > most
+    public static RespError? ErrorOfName(ReadOnlySpan<byte> name, Scope scope) =>
+        MaxNameBytes - (scope.IsApplication ? IdBytes : 0) is var most && name.Length > most
             ? new(ErrorKind.NameLength, $"ERR a channel has at most {most} bytes")
             : null;
 
     /// <summary>Returns the topic of a name.</summary>
     /// <param name="kind">The kind.</param>
     /// <param name="name">The channel or the pattern.</param>
-    /// <param name="application">The application that has it; 0 for ordinary users.</param>
-    public static byte[] Of(TopicKind kind, ReadOnlySpan<byte> name, int application = 0) => application == 0
-        ? [(byte)kind, .. name]
-        : [(byte)((byte)kind | ApplicationBit), (byte)(application >> 16), (byte)(application >> 8), (byte)application, .. name];
+    /// <param name="scope">Its owner.</param>
+    public static byte[] Of(TopicKind kind, ReadOnlySpan<byte> name, Scope scope) => scope is { IsApplication: true, Application: var id }
+        ? [(byte)((byte)kind | ApplicationBit), (byte)(id >> 16), (byte)(id >> 8), (byte)id, .. name]
+        : [(byte)kind, .. name];
 
     /// <summary>Returns true if some bytes from another node are a topic.</summary>
     public static bool IsValid(ReadOnlySpan<byte> topic) => topic.Length is > 0 and <= StoreLimits.MaxTopicBytes
         && Enum.IsDefined(KindOf(topic)) && (topic[0] < ApplicationBit || topic.Length > IdBytes);
 
-    /// <summary>Returns the application that has a topic; 0 for ordinary users.</summary>
-    public static int ApplicationOf(ReadOnlySpan<byte> topic) =>
-        topic[0] < ApplicationBit ? 0 : (topic[1] << 16) | (topic[2] << 8) | topic[3];
+    /// <summary>Returns the owner of a topic.</summary>
+    public static Scope ScopeOf(ReadOnlySpan<byte> topic) =>
+        topic[0] < ApplicationBit ? Scope.Ordinary : Scope.Of((topic[1] << 16) | (topic[2] << 8) | topic[3]);
 
     /// <summary>Returns the kind of a topic.</summary>
     public static TopicKind KindOf(ReadOnlySpan<byte> topic) => (TopicKind)(topic[0] & ~ApplicationBit);

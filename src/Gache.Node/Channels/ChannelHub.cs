@@ -182,7 +182,8 @@ internal sealed partial class ChannelHub
         Subscriber[] changed;
         lock (gate)
         {
-            queues.Deliver(new ChannelMessage(Topics.Of(TopicKind.Channel, channel), payload, key: null), slot: 0, revision: 1);
+            byte[] topic = Topics.Of(TopicKind.Channel, channel, Scope.Ordinary);
+            queues.Deliver(new ChannelMessage(topic, payload, key: null), slot: 0, revision: 1);
             changed = TakeChanged();
         }
 
@@ -195,7 +196,7 @@ internal sealed partial class ChannelHub
         Subscriber[] changed;
         lock (gate)
         {
-            queues.Announce(new ChannelMessage(Topics.Of(TopicKind.Channel, channel), payload, key: null));
+            queues.Announce(new ChannelMessage(Topics.Of(TopicKind.Channel, channel, Scope.Ordinary), payload, key: null));
             changed = TakeChanged();
         }
 
@@ -205,7 +206,7 @@ internal sealed partial class ChannelHub
     /// <summary>Returns the topics of the ordinary users' channels or shard channels that have subscribers at this node.</summary>
     public byte[][] TopicsOf(TopicKind kind)
     {
-        lock (gate) return [.. queues.ChannelTopics.Where(topic => Topics.KindOf(topic) == kind && Topics.ApplicationOf(topic) == 0)];
+        lock (gate) return [.. queues.ChannelTopics.Where(one => Topics.KindOf(one) == kind && Topics.ScopeOf(one) == Scope.Ordinary)];
     }
 
     /// <summary>Returns the number of subscribers that a channel or a shard channel has at this node.</summary>

@@ -22,14 +22,14 @@ internal static class KeyspaceEvents
         int database = Databases.Of(storedKey);
         if (database == Databases.None) return [];
         byte[] key = Databases.NameOf(storedKey).ToArray(), happened = name.ToArray();
-        (int application, int number) = (Databases.ApplicationOf(database), Databases.NumberOf(database));
+        (Scope scope, int number) = (Scope.OfDatabase(database), Databases.NumberOf(database));
         List<ChannelMessage> messages = [];
         if (channels.HasFlag(KeyEvents.ByKey)) messages.Add(Message("keyspace", key, happened));
         if (channels.HasFlag(KeyEvents.ByEvent)) messages.Add(Message("keyevent", happened, key));
         return messages;
 
         ChannelMessage Message(string space, byte[] end, byte[] payload) =>
-            new(Topics.Of(TopicKind.Channel, [.. Encoding.ASCII.GetBytes($"__{space}@{number}__:"), .. end], application), payload, key)
+            new(Topics.Of(TopicKind.Channel, [.. Encoding.ASCII.GetBytes($"__{space}@{number}__:"), .. end], scope), payload, key)
             {
                 IsOfRedirectedKey = database == 0,
             };

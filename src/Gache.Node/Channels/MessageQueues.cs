@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Settings;
 
 namespace Gache.Node.Channels;
@@ -32,7 +33,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
     public int Channels => channels.Count;
 
     /// <summary>The number of patterns with subscribers among the ordinary users.</summary>
-    public int Patterns => patterns.CountOf(application: 0);
+    public int Patterns => patterns.CountOf(Scope.Ordinary);
 
     /// <summary>All subscriptions.</summary>
     public IEnumerable<Subscription> All => channels.Values.Concat(patterns.Values).SelectMany(ListFrom);
@@ -50,7 +51,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
         {
             if (FirstOf(added[i].Topic) is { } first) first.Append(added[i]);
             else SetFirst(added[i].Topic, added[i]);
-            if (patterns.HeaviestPathOf(Topics.ApplicationOf(added[i].Topic)) <= MaxPatternWeight) continue;
+            if (patterns.HeaviestPathOf(Topics.ScopeOf(added[i].Topic)) <= MaxPatternWeight) continue;
             foreach (Subscription one in added[..(i + 1)]) Remove(one);
             return false;
         }
@@ -63,7 +64,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
 
     /// <summary>Returns true if a message on this topic may have a receiver.</summary>
     public bool MayHaveReceiver(ReadOnlySpan<byte> topic) =>
-        patterns.CountOf(Topics.ApplicationOf(topic)) > 0 || channels.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(topic);
+        patterns.CountOf(Topics.ScopeOf(topic)) > 0 || channels.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(topic);
 
     /// <summary>Queues a message for all subscriptions that began before it.</summary>
     /// <param name="message">The message.</param>

@@ -16,7 +16,7 @@ internal sealed class ClusterTop
     private readonly ClusterAlarms alarms;
     private readonly AllNodes nodes;
     private readonly Router router;
-    private readonly Dictionary<int, Task<TopReport>> rounds = [];
+    private readonly Dictionary<Scope, Task<TopReport>> rounds = [];
 
     /// <summary>Creates it, and lets this node reply to the others.</summary>
     public ClusterTop(NodeTop own, ClusterAlarms alarms, AllNodes nodes, Router router)
@@ -25,42 +25,42 @@ internal sealed class ClusterTop
         nodes.ReplyTo(NodeQuestion.Top, _ => own.Report().Encode());
         nodes.ReplyTo(NodeQuestion.ApplicationTop, body =>
             new ByteReader(body.Span).ReadUInt32() is > 0 and <= Databases.MaxApplication and var id
-                ? own.Of((int)id).Report().Encode()
+                ? own.Of(Scope.Of((int)id)).Report().Encode()
                 : default);
     }
 
     /// <summary>Returns the report of the cluster. If some node has only just begun to sample, that takes a second.</summary>
-    /// <param name="application">The id of an application to report alone, or 0. The caller checks the rights.</param>
-    public Task<TopReport> GatherAsync(int application)
+    /// <param name="scope">An application to report alone, or all. The caller checks the rights.</param>
+    public Task<TopReport> GatherAsync(Scope scope)
     {
         lock (gate)
         {
-            foreach ((int id, Task<TopReport> ended) in rounds)
-                if (ended.IsCompleted) rounds.Remove(id);
+            foreach ((Scope one, Task<TopReport> ended) in rounds)
+                if (ended.IsCompleted) rounds.Remove(one);
 
-            return rounds.GetValueOrDefault(application) ?? (rounds[application] = RunRoundAsync(application));
+            return rounds.GetValueOrDefault(scope) ?? (rounds[scope] = RunRoundAsync(scope));
         }
     }
 
-    private async Task<TopReport> RunRoundAsync(int application)
+    private async Task<TopReport> RunRoundAsync(Scope scope)
     {
-        Task<TopSlowCall[]> slow = own.ReadSlowLog(application);
+        Task<TopSlowCall[]> slow = own.ReadSlowLog(scope);
         Task<AlarmReport> raised = alarms.GatherAsync();
-        TopReport report = await AskAsync(application).ConfigureAwait(false);
+        TopReport report = await AskAsync(scope).ConfigureAwait(false);
         if (report.Sampled < ShortestSample)
         {
             await Task.Delay(ShortestSample - report.Sampled, router.Time).ConfigureAwait(false);
-            report = await AskAsync(application).ConfigureAwait(false);
+            report = await AskAsync(scope).ConfigureAwait(false);
         }
 
         return report with { SlowLog = await slow.ConfigureAwait(false), Alarms = (await raised.ConfigureAwait(false)).Alarms };
     }
 
-    private async Task<TopReport> AskAsync(int application)
+    private async Task<TopReport> AskAsync(Scope scope)
     {
         var body = new ByteWriter();
-        if (application != 0) body.WriteUInt32((uint)application);
-        NodeQuestion question = application == 0 ? NodeQuestion.Top : NodeQuestion.ApplicationTop;
+        if (scope.IsApplication) scope.WriteTo(body);
+        NodeQuestion question = scope.IsApplication ? NodeQuestion.ApplicationTop : NodeQuestion.Top;
         NodeReply[] replies = await nodes.AskAsync(question, body.WrittenMemory).ConfigureAwait(false);
         await router.Yield(); // this thread reads from a peer
         var reports = new List<TopReport>();

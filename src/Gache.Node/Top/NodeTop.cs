@@ -16,8 +16,8 @@ namespace Gache.Node.Top;
 /// <param name="address">This node's API address.</param>
 /// <param name="router">Has the clock, and the slots that this node must not serve.</param>
 /// <param name="shard">Returns this node's shard; null while it starts.</param>
-/// <param name="application">The id of the application that it samples; 0 for the whole node, with the keys of ordinary users.</param>
-internal sealed class NodeTop(string address, Router router, Func<IShard?> shard, int application = 0)
+/// <param name="scope">The application that it samples. The ordinary users stand for the whole node, but only their keys count.</param>
+internal sealed class NodeTop(string address, Router router, Func<IShard?> shard, Scope scope)
 {
     /// <summary>Sampling ends this long after the last report.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(10);
@@ -32,7 +32,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
     private static readonly TimeSpan BetweenSlices = TimeSpan.FromMilliseconds(8);
 
     private readonly Lock gate = new();
-    private readonly ConcurrentDictionary<int, NodeTop> ofApplications = new();
+    private readonly ConcurrentDictionary<Scope, NodeTop> ofApplications = new();
     private volatile RequestSample? sample;
     private volatile SizeCensus? sizes;
     private RequestSample? earlier;
@@ -46,26 +46,27 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
     /// <summary>Counts the keys of a command that a script calls in a database; null while nobody looks.</summary>
     public Action<int, RespArgs>? OnScriptCall => Volatile.Read(ref leases) == 0 ? null : field ??= (database, args) =>
     {
-        if (CommandTable.Find(args.Span(0)) is { } row) SampleOf(Databases.ApplicationOf(database))?.CountKeys(database, row, args);
+        if (CommandTable.Find(args.Span(0)) is { } row) SampleOf(Scope.OfDatabase(database))?.CountKeys(database, row, args);
     };
 
-    /// <summary>Before the node listens, each protocol adds a function that lists an application's connections, or all for 0.</summary>
-    public List<Func<int, IEnumerable<TopRow>>> Connections { get; private init; } = [];
+    /// <summary>Before the node listens, each protocol adds a function that lists the connections of a scope.</summary>
+    public List<Func<Scope, IEnumerable<TopRow>>> Connections { get; private init; } = [];
 
-    /// <summary>Reads the slow logs of all nodes: the entries of an application, or all for 0.</summary>
-    public Func<int, Task<TopSlowCall[]>> ReadSlowLog { get; set; } = static _ => Task.FromResult<TopSlowCall[]>([]);
+    /// <summary>Reads the entries of a scope from the slow logs of all nodes.</summary>
+    public Func<Scope, Task<TopSlowCall[]>> ReadSlowLog { get; set; } = static _ => Task.FromResult<TopSlowCall[]>([]);
 
     /// <summary>The object for the whole node, if this one samples an application.</summary>
     private NodeTop? Parent { get; init; }
 
-    /// <summary>Returns the object that samples an application. For 0, that is this one.</summary>
-    public NodeTop Of(int id) => id == 0 ? this : ofApplications.GetOrAdd(id, new NodeTop(address, router, shard, id)
+    /// <summary>Returns the object that samples an application. For any other scope, that is this one.</summary>
+    public NodeTop Of(Scope other) => !other.IsApplication ? this : ofApplications.GetOrAdd(other, new NodeTop(address, router, shard, other)
     {
         Connections = Connections, Parent = this,
     });
 
-    /// <summary>Returns the sample with the keys of an application, or of ordinary users for 0; null while nobody looks.</summary>
-    public RequestSample? SampleOf(int id) => id == 0 ? sample : ofApplications.TryGetValue(id, out NodeTop? one) ? one.sample : null;
+    /// <summary>Returns the sample with the keys of a scope; null while nobody looks.</summary>
+    public RequestSample? SampleOf(Scope other) =>
+        !other.IsApplication ? sample : ofApplications.TryGetValue(other, out NodeTop? one) ? one.sample : null;
 
     /// <summary>Returns what is known now, and starts or prolongs the sampling. It never waits for the replica.</summary>
     public TopReport Report()
@@ -73,8 +74,8 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
         IShard? led = shard() is { Status.Role: ReplicaRole.Leader } own ? own : null;
         RequestSample[] samples = Renew(led);
         TimeSpan sampled = router.Time.GetElapsedTime(samples[0].Began);
-        TopRow[] commands = [.. RatesOf(static one => one.Commands)], open = [.. Connections.SelectMany(list => list(application))];
-        ReplicaStatus? whole = application == 0 ? led?.Status : null;
+        TopRow[] commands = [.. RatesOf(static one => one.Commands)], open = [.. Connections.SelectMany(list => list(scope.Observed))];
+        ReplicaStatus? whole = scope.IsApplication ? null : led?.Status;
         var total = new TopFigures(
             Requests: commands.Sum(static row => row.Figures.Requests), Count: open.Length, Bytes: whole?.Paging.ColdBytes ?? 0);
         var report = new TopReport
@@ -105,7 +106,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
             lastAsked = router.Time.GetTimestamp();
             if (sample is null) _ = EndLaterAsync();
             if (present is null || router.Time.GetElapsedTime(present.Began) >= Window)
-                (earlier, present) = (present, new(lastAsked, application));
+                (earlier, present) = (present, new(lastAsked, scope));
 
             sample = present;
             if (led is null) sizes = null;
@@ -133,7 +134,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
     /// <summary>Walks through the store once, and rests. Reports show the first walk as it goes, and a later one at its end.</summary>
     private async Task MeasureAsync(IShard own)
     {
-        var census = new SizeCensus(application);
+        var census = new SizeCensus(scope);
         var slice = new SizeSlice();
         SizeCensus shown = sizes ??= census;
         await router.Yield(); // the caller holds the lock

@@ -6,8 +6,8 @@ namespace Gache.Node.Top;
 
 /// <summary>Counts the requests of a node during a few seconds: by key, by command and by client.</summary>
 /// <param name="began">The timestamp of its start.</param>
-/// <param name="application">The id of the application whose keys it counts; 0 for those of ordinary users.</param>
-internal sealed class RequestSample(long began, int application = 0)
+/// <param name="scope">The owner of the keys that it counts.</param>
+internal sealed class RequestSample(long began, Scope scope)
 {
     /// <summary>Only so many keys of one command are counted, because its thread serves other clients, too.</summary>
     private const int MaxKeysOfCommand = 256;
@@ -44,22 +44,23 @@ internal sealed class RequestSample(long began, int application = 0)
     }
 
     /// <summary>Counts the same request for its application, unless the sample is that application's own.</summary>
-    public void CountApplication(int id, long runMicroseconds)
+    public void CountApplication(Scope of, long runMicroseconds)
     {
-        if (id == application) return;
-        Applications.Add(TopReport.NameOf(id, stackalloc byte[sizeof(int)]), new TopFigures(Requests: 1, Microseconds: runMicroseconds));
+        if (of == scope) return;
+        ReadOnlySpan<byte> name = TopReport.NameOf(of.Application, stackalloc byte[sizeof(int)]);
+        Applications.Add(name, new TopFigures(Requests: 1, Microseconds: runMicroseconds));
     }
 
     /// <summary>Counts an error of a request that <see cref="CountRequest"/> counts, too.</summary>
     /// <param name="error">The error. Its text may hold data, so only the sample of its own application keeps that.</param>
-    /// <param name="of">The application of the request, or 0.</param>
-    public void CountError(ErrorLabel error, int of = 0) =>
-        Errors.Add((of == application ? error : error with { Text = "" }).Encode(), new TopFigures(Requests: 1));
+    /// <param name="of">The scope of the request.</param>
+    public void CountError(ErrorLabel error, Scope of) =>
+        Errors.Add((of == scope ? error : error with { Text = "" }).Encode(), new TopFigures(Requests: 1));
 
     /// <summary>Counts a use of a key. Long keys count by their beginning, which bounds the memory.</summary>
     public void CountKey(int database, ReadOnlyMemory<byte> name, bool isWrite)
     {
-        if (Databases.ApplicationOf(database) != application) return; // other users read the report
+        if (Scope.OfDatabase(database) != scope) return; // other users read the report
         if (name.Length > Databases.MaxNameBytes(database) || ReservedKeys.IsReserved(name.Span)) return;
         ReadOnlySpan<byte> key = Databases.KeyOf(database, name).Span;
         Keys.Add(key[..Math.Min(key.Length, StoreLimits.MaxKeyBytes)], new TopFigures(Requests: 1, Writes: isWrite ? 1 : 0));

@@ -5,8 +5,8 @@ using Gache.Store.Scans;
 namespace Gache.Node.Top;
 
 /// <summary>Finds the large keys and prefixes in the slices of one walk through a store. Any thread may use it.</summary>
-/// <param name="application">The id of the application whose keys it counts; 0 for those of ordinary users.</param>
-internal sealed class SizeCensus(int application = 0)
+/// <param name="scope">The owner of the keys that it counts.</param>
+internal sealed class SizeCensus(Scope scope)
 {
     private readonly Lock gate = new();
     private readonly TopFigures[] databases = new TopFigures[Databases.Count];
@@ -26,7 +26,7 @@ internal sealed class SizeCensus(int application = 0)
             {
                 (ReadOnlyMemory<byte> key, long bytes, CollectionSize size) = slice[i];
                 int database = Databases.Of(key.Span);
-                if (Databases.ApplicationOf(database) == application) Add(Databases.NumberOf(database), key.Span, bytes, size);
+                if (Scope.OfDatabase(database) == scope) Add(Databases.NumberOf(database), key.Span, bytes, size);
             }
 
             slots = slice.FinishedSlots;

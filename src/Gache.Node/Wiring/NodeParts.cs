@@ -48,7 +48,7 @@ internal class NodeParts
         Router.OtherShards = new OtherShardWrites(Router, AllNodes, () => Shard);
         ReplicaWaits = new ReplicaWaits(Router, AllNodes, () => Shard);
         Gates = new ShardGates(settings.Turns, Router, AllNodes, () => Shard, runtime.NowMilliseconds);
-        Top = new NodeTop(settings.AdvertisedApi, Router, () => Shard);
+        Top = new NodeTop(settings.AdvertisedApi, Router, () => Shard, Scope.Ordinary);
         Commands = new CommandParts(settings.Memory, log)
         {
             Limits = new(settings.Time, settings.Defaults.MaxCommandTime, settings.Memory, runtime.AllocatedBytes)

@@ -76,7 +76,7 @@ internal static class ClientCommand
             ? "ERR NO-TOUCH is not supported with --evict: every read updates the key's LRU time"
         : null;
 
-    private static bool HasCache(RedisSession session) => session.Application == 0
+    private static bool HasCache(RedisSession session) => !session.Scope.IsApplication
         ? session.Host.Settings.Evict is not null
         : session.Host.FindApplication(session.Application)?.Options.Evict is not null;
 
@@ -124,7 +124,7 @@ internal static class ClientCommand
 
     private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
-        var filter = new ClientFilter { Application = session.Application };
+        var filter = new ClientFilter(session.Scope.Observed);
         if ((session.Login.ErrorOfRoleUnlessApplication(Rights.Observe) ?? filter.ReadList(args)) is { } error)
         {
             reply.Error(error);
@@ -164,7 +164,7 @@ internal static class ClientCommand
 
     private static async Task KillAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
-        var filter = new ClientFilter(session.Id) { Application = session.Application };
+        var filter = new ClientFilter(session.Scope.Observed, session.Id);
         if ((session.Login.ErrorOfRoleUnlessApplication(Rights.Operate) ?? filter.ReadKill(args)) is { } error)
         {
             reply.Error(error);

@@ -1,16 +1,19 @@
 using System.Net;
 using Gache.Commands;
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Redis.Connections;
 
 /// <summary>The connections that CLIENT LIST or CLIENT KILL names. A connection must meet all conditions.</summary>
+/// <param name="scope">The owner of the connections (P13).</param>
 /// <param name="callerId">The connection that sent the command; 0 for none.</param>
-internal sealed class ClientFilter(long callerId = 0)
+internal sealed class ClientFilter(Scope scope, long callerId = 0)
 {
     /// <summary>No address or user is this long. So a condition that is cut here still matches nothing.</summary>
     private const int LongestText = 1_024;
 
+    private Scope scope = scope;
     private HashSet<long>? ids;
     private string? type;
     private string? address;
@@ -24,17 +27,14 @@ internal sealed class ClientFilter(long callerId = 0)
     /// <summary>The connection that sent the command; 0 for none.</summary>
     public long CallerId => callerId;
 
-    /// <summary>The application that has the connections (P13); 0 for all connections.</summary>
-    public int Application { get; set; }
-
-    /// <summary>Returns the filter for one connection of an application.</summary>
-    public static ClientFilter Of(long id, int application) => new() { ids = [id], Application = application };
+    /// <summary>Returns the filter for one connection of a scope.</summary>
+    public static ClientFilter Of(long id, Scope scope) => new(scope) { ids = [id] };
 
     /// <summary>Reads what <see cref="Encode"/> wrote. Returns null for other bytes, which may have conditions that are unknown.</summary>
     public static ClientFilter? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        var filter = new ClientFilter((long)reader.ReadUInt64())
+        var filter = new ClientFilter(Scope.All, (long)reader.ReadUInt64())
         {
             skipsCaller = reader.ReadBoolean(),
             leastAgeSeconds = (long)reader.ReadUInt64(),
@@ -45,7 +45,7 @@ internal sealed class ClientFilter(long callerId = 0)
         };
         for (uint left = reader.ReadUInt32(); left > 0 && reader.IsValid; left--) (filter.ids ??= []).Add((long)reader.ReadUInt64());
         if (reader.Remaining > 0) (filter.name, filter.host) = (ReadText(ref reader), ReadText(ref reader));
-        if (reader.Remaining > 0) filter.Application = (int)reader.ReadUInt32();
+        if (reader.Remaining > 0) filter.scope = Scope.Read(ref reader);
         return reader is { IsValid: true, Remaining: 0 } ? filter : null;
 
         static string? ReadText(ref ByteReader reader) => reader.ReadBoolean() ? reader.ReadText() : null;
@@ -61,8 +61,8 @@ internal sealed class ClientFilter(long callerId = 0)
         WriteTexts(type, address, localAddress, user);
         writer.WriteUInt32((uint)(ids?.Count ?? 0));
         foreach (long id in ids ?? []) writer.WriteUInt64((ulong)id);
-        if ((name ?? host) is not null || Application != 0) WriteTexts(name, host);
-        if (Application != 0) writer.WriteUInt32((uint)Application);
+        if ((name ?? host) is not null || scope.IsApplication) WriteTexts(name, host);
+        if (scope.IsApplication) scope.WriteTo(writer);
         return writer.WrittenMemory;
 
         void WriteTexts(params ReadOnlySpan<string?> texts)
@@ -110,7 +110,7 @@ internal sealed class ClientFilter(long callerId = 0)
     private bool Matches(RedisSession one) =>
         (!one.IsEnding || one.Connection.WaitsForClient)
         && !(skipsCaller && one.Id == callerId)
-        && (Application == 0 || Application == one.Application)
+        && scope.Includes(one.Scope)
         && (ids is null || ids.Contains(one.Id))
         && (type is null || type == one.Details.Type)
         && (address is null || address == one.Details.Address)

@@ -23,7 +23,7 @@ internal static class ConnectedClients
     /// <summary>Ends the wait of a client. Returns 1 if it was blocked, and else 0.</summary>
     public static async Task<long> UnblockAsync(RedisSession caller, long id, bool withError)
     {
-        if (caller.Application != 0 && !await IsOfCallerAsync(caller, id).ConfigureAwait(false)) return 0;
+        if (caller.Scope.IsApplication && !await IsOfCallerAsync(caller, id).ConfigureAwait(false)) return 0;
         var body = new ByteWriter();
         body.WriteUInt64((ulong)id);
         body.WriteBoolean(withError);
@@ -35,7 +35,7 @@ internal static class ConnectedClients
     /// <summary>Returns true if a connection is of the caller's application. The question to unblock names no application.</summary>
     private static async Task<bool> IsOfCallerAsync(RedisSession caller, long id)
     {
-        ReadOnlyMemory<byte> filter = ClientFilter.Of(id, caller.Application).Encode();
+        ReadOnlyMemory<byte> filter = ClientFilter.Of(id, caller.Scope).Encode();
         TimeSpan timeout = caller.Host.Sessions.ContainsKey(id) ? TimeSpan.Zero : caller.TimeForOtherNodes();
         NodeReply[] lists = await caller.Host.AllNodes.AskAsync(NodeQuestion.ListClients, filter, timeout).ConfigureAwait(false);
         return Array.Exists(lists, static list => !list.Body.IsEmpty);

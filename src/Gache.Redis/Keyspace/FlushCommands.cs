@@ -43,8 +43,8 @@ internal static class FlushCommands
     public static void Serve(RedisHost host) => host.AllNodes.ReplyTo(NodeQuestion.Flushed, body =>
     {
         var reader = new ByteReader(body.Span);
-        (ShardId shard, int application) = (new(reader.ReadUInt128()), reader.Remaining > 0 ? (int)reader.ReadUInt32() : 0);
-        host.Tracking.AnnounceFlush(isOfOtherShard: !shard.IsNone && host.Router.IsOtherShard(shard), application);
+        (ShardId shard, Scope scope) = (new(reader.ReadUInt128()), reader.Remaining > 0 ? Scope.Read(ref reader) : Scope.Ordinary);
+        host.Tracking.AnnounceFlush(isOfOtherShard: !shard.IsNone && host.Router.IsOtherShard(shard), scope);
         return default;
     });
 
@@ -153,7 +153,7 @@ internal static class FlushCommands
     private static void Report(RedisSession session, CheckedFlush flush, long removed, bool isExact)
     {
         (RedisHost host, DatabaseFlush wanted) = (session.Host, flush.Wanted);
-        Announce(host, flush.IsOfAllShards ? default : flush.Own.Status.Shard, session.Application);
+        Announce(host, flush.IsOfAllShards ? default : flush.Own.Status.Shard, session.Scope);
         string name = wanted.First == wanted.Last ? $"FLUSHDB of database {Databases.NumberOf(wanted.First)}" : OfAll;
         string? user = flush.Grant.IsOpen ? null : AccessLog.NameOf(flush.Grant);
         DeletionLog.Write(host.Node.Log, name, user, session.Details.Address, removed, isExact);
@@ -170,12 +170,12 @@ internal static class FlushCommands
 
     /// <summary>Tells the tracking clients of all nodes. The shard is none after a flush of all shards.</summary>
     /// <remarks>It waits for no other node. One that misses the message still gets the removed keys from the leaders.</remarks>
-    private static void Announce(RedisHost host, ShardId shard, int application)
+    private static void Announce(RedisHost host, ShardId shard, Scope scope)
     {
-        host.Tracking.AnnounceFlush(isOfOtherShard: false, application); // the leaders may report the keys only after the reply
+        host.Tracking.AnnounceFlush(isOfOtherShard: false, scope); // the leaders may report the keys only after the reply
         var body = new ByteWriter(16);
         body.WriteUInt128(shard.Value);
-        if (application != 0) body.WriteUInt32((uint)application);
+        if (scope.IsApplication) scope.WriteTo(body);
         foreach (ClusterPeer peer in host.AllNodes.Others())
             _ = host.AllNodes.AskAsync(peer, NodeQuestion.Flushed, body.WrittenMemory, AllNodes.Timeout);
     }

@@ -12,12 +12,12 @@ internal static class RedisSampling
     /// <summary>Lets reports see the connections and the slow log of a server.</summary>
     public static void Attach(NodeTop top, RedisHost server)
     {
-        top.Connections.Add(application => server.Sessions.Where(one => application == 0 || one.Value.Application == application)
+        top.Connections.Add(scope => server.Sessions.Where(one => scope.Includes(one.Value.Scope))
             .Select(static one => new TopRow(LabelOf(one.Value), new TopFigures(Count: 1, Blocked: one.Value.Blocked is null ? 0 : 1))));
-        top.ReadSlowLog = async application =>
+        top.ReadSlowLog = async scope =>
         {
             int count = Math.Clamp(MaxSlowEntries / (server.AllNodes.Others().Count() + 1), 1, MaxSlowEntries / 8);
-            return Condense(await SlowLog.NewestAsync(server.AllNodes, count, application: application).ConfigureAwait(false));
+            return Condense(await SlowLog.NewestAsync(server.AllNodes, scope, count).ConfigureAwait(false));
         };
     }
 
@@ -34,8 +34,8 @@ internal static class RedisSampling
     {
         string name = command?.Name ?? MissingCommands.FindInRedis(error?.Command?.ToUpperInvariant() ?? "") ?? "other";
         sample.CountRequest(name, LabelOf(session), took, session.RunMicroseconds);
-        sample.CountApplication(session.Application, session.RunMicroseconds);
-        if (error is { Code: not ("MOVED" or "ASK") }) sample.CountError(ErrorLabel.Of(name, error), session.Application);
+        sample.CountApplication(session.Scope, session.RunMicroseconds);
+        if (error is { Code: not ("MOVED" or "ASK") }) sample.CountError(ErrorLabel.Of(name, error), session.Scope);
         bool isTurnedAway = error is { Code: "MOVED" or "NOAUTH" or "NOPERM" };
         if (command is not null && session.Queue is null && !isTurnedAway) sample.CountKeys(session.Database, command, args);
     }

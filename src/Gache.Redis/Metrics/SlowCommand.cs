@@ -1,5 +1,6 @@
 using Gache.Node.Requests;
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Redis.Metrics;
 
@@ -17,8 +18,8 @@ internal sealed record SlowCommand(
     /// <summary>The API address of the node that has replied with this entry.</summary>
     public string Node { get; private init; } = "";
 
-    /// <summary>The application of the client, or 0. Only the entry's own node knows it.</summary>
-    public int Application { get; init; }
+    /// <summary>The scope of the client. Only the entry's own node knows it.</summary>
+    public Scope Scope { get; init; }
 
     /// <summary>Reads the entries of a reply, up to the first that is malformed.</summary>
     public static List<SlowCommand> ReadAll(NodeReply reply)

@@ -4,6 +4,7 @@ using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Redis.Sessions;
+using Gache.Store;
 using Gache.Store.Settings;
 
 namespace Gache.Redis.Metrics;
@@ -20,7 +21,10 @@ internal sealed class SlowLog
     private const int MaxEntryBytes = (MaxArguments * (MaxArgumentBytes + 48)) + 512; // as a reply
     private const int DefaultCount = 10;
 
-    private readonly Queue<SlowCommand> entries = new();
+    /// <summary>Each scope has a log of the full length. Beyond so many lengths together, the longest log loses entries (P10).</summary>
+    private const int MaxFullLogs = 8;
+
+    private readonly Dictionary<Scope, Queue<SlowCommand>> entries = [];
     private readonly TimeProvider time;
     private readonly bool hasPeers;
     private long nextId;
@@ -36,17 +40,17 @@ internal sealed class SlowLog
         (this.time, this.hasPeers) = (time, hasPeers);
         nodes.ReplyTo(NodeQuestion.ReadSlowLog, body => EncodeNewest(new ByteReader(body.Span)));
         nodes.ReplyTo(NodeQuestion.ReadApplicationSlowLog, body => EncodeNewest(new ByteReader(body.Span)));
-        nodes.ReplyTo(NodeQuestion.ResetSlowLog, _ => Forget(application: 0));
-        nodes.ReplyTo(NodeQuestion.ResetApplicationSlowLog, body => Forget((int)new ByteReader(body.Span).ReadUInt32()));
+        nodes.ReplyTo(NodeQuestion.ResetSlowLog, _ => Forget(Scope.All));
+        nodes.ReplyTo(NodeQuestion.ResetApplicationSlowLog, body => Forget(new ByteReader(body.Span)));
     }
 
     /// <summary>Returns the newest entries of the nodes that reply, the newest first. The caller checks the rights.</summary>
-    public static async Task<SlowCommand[]> NewestAsync(AllNodes nodes, int count, TimeSpan? timeout = null, int application = 0)
+    public static async Task<SlowCommand[]> NewestAsync(AllNodes nodes, Scope scope, int count, TimeSpan? timeout = null)
     {
         var body = new ByteWriter();
         body.WriteUInt32((uint)count);
-        if (application != 0) body.WriteUInt32((uint)application);
-        NodeQuestion question = application == 0 ? NodeQuestion.ReadSlowLog : NodeQuestion.ReadApplicationSlowLog;
+        if (scope.IsApplication) scope.WriteTo(body);
+        NodeQuestion question = scope.IsApplication ? NodeQuestion.ReadApplicationSlowLog : NodeQuestion.ReadSlowLog;
         NodeReply[] replies = await nodes.AskAsync(question, body.WrittenMemory, timeout).ConfigureAwait(false);
         return [.. replies.SelectMany(SlowCommand.ReadAll).OrderByDescending(static entry => entry.Id).Take(count)];
     }
@@ -63,7 +67,7 @@ internal sealed class SlowLog
         else Write(session, await AskAsync(count == -1 || count > all ? all : (int)count).ConfigureAwait(false), reply);
 
         Task<SlowCommand[]> AskAsync(int most) =>
-            NewestAsync(session.Host.AllNodes, most, session.TimeForOtherNodes(), session.Application);
+            NewestAsync(session.Host.AllNodes, session.Scope.Observed, most, session.TimeForOtherNodes());
     }
 
     /// <summary>Takes new settings. The oldest entries go if there are too many (P10).</summary>
@@ -73,7 +77,7 @@ internal sealed class SlowLog
         {
             leastMicroseconds = values.SlowLogMicroseconds < 0 ? long.MaxValue : values.SlowLogMicroseconds;
             maxEntries = values.SlowLogLength;
-            while (entries.Count > maxEntries) entries.Dequeue();
+            Trim();
         }
     }
 
@@ -97,11 +101,12 @@ internal sealed class SlowLog
         lock (entries)
         {
             if (hasPeers) nextId = Math.Max(nextId, (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
-            entries.Enqueue(new(nextId++, now.ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name)
+            if (!entries.TryGetValue(session.Scope, out Queue<SlowCommand>? own)) entries[session.Scope] = own = new();
+            own.Enqueue(new(nextId++, now.ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name)
             {
-                Application = session.Application,
+                Scope = session.Scope,
             });
-            if (entries.Count > maxEntries) entries.Dequeue();
+            Trim();
         }
     }
 
@@ -140,20 +145,33 @@ internal sealed class SlowLog
 
         session.LogOperation("SLOWLOG", "RESET");
         var body = new ByteWriter();
-        body.WriteUInt32((uint)session.Application);
-        NodeQuestion question = session.Application == 0 ? NodeQuestion.ResetSlowLog : NodeQuestion.ResetApplicationSlowLog;
+        session.Scope.WriteTo(body);
+        NodeQuestion question = session.Scope.IsApplication ? NodeQuestion.ResetApplicationSlowLog : NodeQuestion.ResetSlowLog;
         await session.Host.AllNodes.AskAsync(question, body.WrittenMemory, session.TimeForOtherNodes()).ConfigureAwait(false);
         reply.Ok();
     }
 
-    /// <summary>Forgets the entries of an application, or all for 0.</summary>
-    private ReadOnlyMemory<byte> Forget(int application)
+    private void Trim()
+    {
+        long excess = -(long)MaxFullLogs * maxEntries;
+        foreach (Queue<SlowCommand> log in entries.Values)
+        {
+            while (log.Count > maxEntries) log.Dequeue();
+            excess += log.Count;
+        }
+
+        for (; excess > 0; excess--) entries.Values.MaxBy(static log => log.Count)!.Dequeue();
+        foreach ((Scope scope, Queue<SlowCommand> log) in entries)
+            if (log.Count == 0) entries.Remove(scope);
+    }
+
+    private ReadOnlyMemory<byte> Forget(ByteReader question) => Forget(Scope.Read(ref question));
+
+    private ReadOnlyMemory<byte> Forget(Scope scope)
     {
         lock (entries)
         {
-            SlowCommand[] kept = [.. entries.Where(entry => application != 0 && entry.Application != application)];
-            entries.Clear();
-            foreach (SlowCommand entry in kept) entries.Enqueue(entry);
+            foreach (Scope one in entries.Keys.Where(scope.Includes)) entries.Remove(one);
         }
 
         return default;
@@ -163,12 +181,12 @@ internal sealed class SlowLog
     private ReadOnlyMemory<byte> EncodeNewest(ByteReader question)
     {
         int count = Math.Min((int)question.ReadUInt32(), AllNodes.MaxReplyBytes / MaxEntryBytes);
-        int application = question.Remaining > 0 ? (int)question.ReadUInt32() : 0;
-        SlowCommand[] newest;
-        lock (entries) newest = [.. entries.Reverse().Where(entry => application == 0 || entry.Application == application).Take(count)];
+        Scope scope = question.Remaining > 0 ? Scope.Read(ref question) : Scope.All;
+        SlowCommand[] seen;
+        lock (entries) seen = [.. entries.Where(log => scope.Includes(log.Key)).SelectMany(static log => log.Value)];
         var writer = new ByteWriter();
-        foreach (SlowCommand entry in newest)
-            (entry.Application == application ? entry : entry with { Words = entry.Words[..1] }).WriteTo(writer);
+        foreach (SlowCommand entry in seen.OrderByDescending(static entry => entry.Id).Take(count))
+            (entry.Scope.Observed == scope ? entry : entry with { Words = entry.Words[..1] }).WriteTo(writer);
 
         return writer.WrittenMemory;
     }

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
 using Gache.Node.Channels;
+using Gache.Store;
 
 namespace Gache.Redis.PubSub;
 
@@ -45,7 +46,7 @@ internal static class LocalPubSub
         for (int i = 2; i < args.Count; i++)
         {
             reply.Bulk(args.Span(i));
-            reply.Number(hub.SubscribersOf(Topics.Of(kind, args.Span(i))));
+            reply.Number(hub.SubscribersOf(Topics.Of(kind, args.Span(i), Scope.Ordinary)));
         }
     }
 

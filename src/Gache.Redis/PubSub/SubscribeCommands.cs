@@ -5,6 +5,7 @@ using Gache.Node.Channels;
 using Gache.Node.Commands;
 using Gache.Primitives;
 using Gache.Redis.Acl;
+using Gache.Store;
 using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.PubSub;
@@ -84,8 +85,8 @@ internal static class SubscribeCommands
     /// <summary>Each application has channels of its own (P13). Those of a Sentinel are the same for all clients.</summary>
     private static byte[][] TopicsOf(RedisSession session, RespArgs args, TopicKind kind)
     {
-        int application = session.Host.Sentinel is null ? session.Application : 0;
-        return [.. Enumerable.Range(1, args.Count - 1).Select(i => Topics.Of(kind, args.Span(i), application))];
+        Scope scope = session.Host.Sentinel is null ? session.Scope : Scope.Ordinary;
+        return [.. Enumerable.Range(1, args.Count - 1).Select(i => Topics.Of(kind, args.Span(i), scope))];
     }
 
     private static (TopicKind Kind, bool Subscribes) MeaningOf(RedisCommand command) => command.Name switch
@@ -134,7 +135,7 @@ internal static class SubscribeCommands
     private static IDisposable HoldPublishers(RedisSession session, byte[][] topics)
     {
         ChannelHub hub = session.Host.Channels;
-        return hub.Pending.Begin(getsEvents: (hub.GetsEvents || session.Application != 0) && topics.Any(KeyspaceEvents.MayReach));
+        return hub.Pending.Begin(getsEvents: (hub.GetsEvents || session.Scope.IsApplication) && topics.Any(KeyspaceEvents.MayReach));
     }
 
     /// <summary>Executes the next command, unless it needs a wait of its own or gets an error. Then it runs as a first one.</summary>
@@ -208,7 +209,7 @@ internal static class SubscribeCommands
         KeyRights rights = session.Host.ChannelGrantOf(grant).KeyRights;
         foreach (byte[] topic in topics)
         {
-            if (Topics.ErrorOfName(Topics.NameOf(topic), Topics.ApplicationOf(topic)) is { } tooLong) return tooLong;
+            if (Topics.ErrorOfName(Topics.NameOf(topic), Topics.ScopeOf(topic)) is { } tooLong) return tooLong;
             bool isPattern = Topics.KindOf(topic) == TopicKind.Pattern;
             byte[] name = isPattern ? Glob.BeginningOf(Topics.NameOf(topic)) : Topics.NameOf(topic).ToArray();
             bool mayMatch = isPattern && (rights.Rules is { } rules

@@ -37,7 +37,7 @@ internal sealed class ClientTracking(RedisSession session)
         if (Tracker is null) await hub.Changes.EnterAsync(session.Deadline.LeftToStart / 4).ConfigureAwait(false);
         Tracker tracker = Tracker ?? new Tracker(hub.QueueBudget, session.Connection.Wake)
         {
-            IsRedirected = session.IsRedirected, Application = session.Application,
+            IsRedirected = session.IsRedirected, Scope = session.Scope,
         };
         if (!hub.TryAdd(tracker, prefixes))
         {
@@ -149,7 +149,7 @@ internal sealed class ClientTracking(RedisSession session)
         if (isOwn) rights = present;
         foreach ((byte[] key, ushort group) in taken.Keys)
         {
-            bool isReachable = Databases.ApplicationOf(key) == grant.Application; // a redirect may be from before the last login
+            bool isReachable = Scope.OfKey(key) == grant.Scope; // a redirect may be from before the last login
             if (present is not null && isReachable && grant.For(Rights.Read, Databases.NameOf(key)) is not null) continue;
             taken.Remove(key);
             dropsAll |= !isOwn || group == Invalidations.Alone;

@@ -50,7 +50,7 @@ internal sealed class TrackedPrefixes(ByteBudget budget, Action<Tracker, byte[],
     {
         bool isHeardElsewhere = isOfOtherShard && Databases.Of(key) == 0; // commands in other databases are always forwarded
         ReadOnlySpan<byte> name = Databases.NameOf(key);
-        int application = Databases.ApplicationOf(key);
+        var scope = Scope.OfKey(key);
         byte[]? copy = null;
         foreach (int length in countsByLength.Keys)
         {
@@ -59,7 +59,7 @@ internal sealed class TrackedPrefixes(ByteBudget budget, Action<Tracker, byte[],
 
             foreach ((Tracker client, ushort number) in all)
             {
-                if (client.Application != application) continue;
+                if (client.Scope != scope) continue;
                 if (client.OwnChanges.TryCancel(key) || (isHeardElsewhere && client.IsRedirected)) continue;
                 invalidate(client, copy ??= key.ToArray(), number);
             }

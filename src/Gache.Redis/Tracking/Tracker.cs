@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Redis.Tracking;
 
@@ -19,8 +20,8 @@ internal sealed class Tracker(ByteBudget budget, Action wake)
     /// <summary>True if the client is in cluster mode. Its prefixes then cover only this node's shard in database 0.</summary>
     public bool IsRedirected { get; init; }
 
-    /// <summary>The application whose keys it is told about; 0 for those of ordinary users.</summary>
-    public int Application { get; init; }
+    /// <summary>The owner of the keys that it is told about.</summary>
+    public Scope Scope { get; init; }
 
     /// <summary>The keys that it has read, each with the shard's revision then, and the number of later changes that it has seen.</summary>
     public Dictionary<TrackedKey, (ulong Revision, int OwnChanges)> Reads { get; } = [];

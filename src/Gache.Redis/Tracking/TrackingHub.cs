@@ -155,14 +155,14 @@ internal sealed class TrackingHub
 
     /// <summary>Sends each client a null, as Redis does after a flush. Some read no key, and only listen for that.</summary>
     /// <param name="isOfOtherShard">True if only another shard was flushed. Clients in cluster mode learn of that at its nodes.</param>
-    /// <param name="application">The application that was flushed, or 0. The clients of others are not told.</param>
-    public void AnnounceFlush(bool isOfOtherShard, int application)
+    /// <param name="scope">The owner of the flushed keys. The clients of others are not told.</param>
+    public void AnnounceFlush(bool isOfOtherShard, Scope scope)
     {
         lock (gate)
         {
             foreach (Tracker client in trackers)
             {
-                if (client.Application != application) continue;
+                if (client.Scope != scope) continue;
                 keys.NoteGap(client);
                 if (!isOfOtherShard || !client.IsRedirected) InvalidateAll(client);
             }

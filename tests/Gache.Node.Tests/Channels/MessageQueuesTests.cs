@@ -3,6 +3,7 @@ using Gache.Commands.Channels;
 using Gache.Node.Channels;
 using Gache.Primitives;
 using Gache.Replication.History;
+using Gache.Store;
 using Xunit;
 
 namespace Gache.Node.Tests.Channels;
@@ -10,7 +11,7 @@ namespace Gache.Node.Tests.Channels;
 /// <summary>Messages wait for their subscribers within bounds (P10).</summary>
 public sealed class MessageQueuesTests
 {
-    private static readonly byte[] News = Topics.Of(TopicKind.Channel, "news"u8);
+    private static readonly byte[] News = Topics.Of(TopicKind.Channel, "news"u8, Scope.Ordinary);
     private static readonly SlotPlace[] Since = [new(0, 99, 1, 50), new(100, 16_383, 1, 7)];
 
     private readonly ByteBudget budget = new(1 << 20);
@@ -67,7 +68,7 @@ public sealed class MessageQueuesTests
         List<Subscriber> all = [];
         for (byte i = 0; i < 20; i++)
         {
-            byte[] topic = Topics.Of(TopicKind.Channel, [i]);
+            byte[] topic = Topics.Of(TopicKind.Channel, [i], Scope.Ordinary);
             all.Add(Subscribe(queues, topic));
             queues.Deliver(new ChannelMessage(topic, new byte[300_000], key: null), 0, 100);
             Assert.True(queues.TryTake(all[^1], out _));
@@ -165,7 +166,8 @@ public sealed class MessageQueuesTests
 
     private static Subscription ToPattern(string pattern) => To(TopicOf(TopicKind.Pattern, pattern));
 
-    private static byte[] TopicOf(TopicKind kind, string name) => Topics.Of(kind, System.Text.Encoding.ASCII.GetBytes(name));
+    private static byte[] TopicOf(TopicKind kind, string name) =>
+        Topics.Of(kind, System.Text.Encoding.ASCII.GetBytes(name), Scope.Ordinary);
 
     private sealed class MovedClock : TimeProvider
     {

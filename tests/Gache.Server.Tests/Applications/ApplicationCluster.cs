@@ -9,6 +9,9 @@ namespace Gache.Server.Tests.Applications;
 /// <summary>Two shards of one node each, with a password. Each node forwards half of the commands.</summary>
 internal sealed class ApplicationCluster : IAsyncDisposable
 {
+    /// <summary>The options of an application whose keys choose their shard by their names.</summary>
+    public const string Spread = """{"spread":true}""";
+
     private readonly List<RespClient> clients = [];
 
     public ServerGroup Nodes { get; } = new();

@@ -83,8 +83,8 @@ public sealed class ApplicationTopTests
     public async Task The_memory_alarm_names_the_largest_application_but_not_its_keys()
     {
         await using ApplicationCluster cluster = await StartAsync("--max-memory", "32MiB");
-        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop"));
-        RespClient blog = await cluster.LogInAsync(0, await cluster.AddAsync("blog")), root = await cluster.LogInAsync(0, "root");
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", Spread));
+        RespClient blog = await cluster.LogInAsync(0, await cluster.AddAsync("blog", Spread)), root = await cluster.LogInAsync(0, "root");
         string value = new('v', 100_000);
         for (int i = 0; i < 40; i++) await PlayAsync(root, $"SET session:{{b}}{i} {value} => OK");
         for (int i = 0; i < 20; i++) await PlayAsync(blog, $"SET post:{{b}}{i} {value} => OK");

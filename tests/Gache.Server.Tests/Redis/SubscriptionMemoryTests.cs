@@ -6,6 +6,7 @@ using Gache.Node.Channels;
 using Gache.Primitives;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
+using Gache.Store;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -31,7 +32,8 @@ public sealed class SubscriptionMemoryTests
         Assert.Equal((0, 0), (requests.Taken, connections.Taken));
 
         static int BytesOf(TopicKind kind, string name) =>
-            new Subscription(new(static () => { }), Topics.Of(kind, Encoding.ASCII.GetBytes(name)), [default, default, default]).Bytes;
+            new Subscription(
+                new(static () => { }), Topics.Of(kind, Encoding.ASCII.GetBytes(name), Scope.Ordinary), [default, default, default]).Bytes;
     }
 
     [Fact]

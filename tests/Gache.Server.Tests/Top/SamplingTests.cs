@@ -3,6 +3,7 @@ using System.Text;
 using Gache.Node.Requests;
 using Gache.Node.Top;
 using Gache.Redis.Metrics;
+using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Xunit;
@@ -34,7 +35,7 @@ public sealed class SamplingTests
         node.Shard.LooksAtKeys = true;
         node.Shard.Fill([.. Enumerable.Range(0, 3_000).SelectMany(static i => (string[])[$"{{one-slot}}/{i}", $"u:{i}:x"]), "\0gache/own"]);
         var slice = new SizeSlice();
-        var census = new SizeCensus();
+        var census = new SizeCensus(Scope.Ordinary);
 
         while (!slice.Next.IsEnd)
         {
@@ -52,7 +53,8 @@ public sealed class SamplingTests
     public async Task Rates_cover_the_last_seconds_and_sampling_ends_when_nobody_asks()
     {
         var clock = new TimerClock();
-        var top = new NodeTop("here", new Router(clock, Router.ToThreadPool, TimeSpan.FromSeconds(1)), static () => null);
+        var router = new Router(clock, Router.ToThreadPool, TimeSpan.FromSeconds(1));
+        var top = new NodeTop("here", router, static () => null, Scope.Ordinary);
         top.Report();
         for (int i = 0; i < 40; i++) top.Sample!.CountKey(0, "key"u8.ToArray(), isWrite: false);
 
@@ -73,7 +75,8 @@ public sealed class SamplingTests
     public void A_report_after_a_pause_does_not_show_the_load_before_it()
     {
         var clock = new TimerClock();
-        var top = new NodeTop("here", new Router(clock, Router.ToThreadPool, TimeSpan.FromSeconds(1)), static () => null);
+        var router = new Router(clock, Router.ToThreadPool, TimeSpan.FromSeconds(1));
+        var top = new NodeTop("here", router, static () => null, Scope.Ordinary);
         top.Report();
         top.Sample!.CountKey(0, "key"u8.ToArray(), isWrite: false);
 

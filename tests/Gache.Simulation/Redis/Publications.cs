@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Gache.Commands.Channels;
 using Gache.Node.Channels;
+using Gache.Store;
 
 namespace Gache.Simulation.Redis;
 
@@ -14,7 +15,7 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
     private const int MostListeners = 8;
     private const int MostLastLooks = 60;
 
-    private static readonly byte[] Pattern = Topics.Of(TopicKind.Pattern, "*"u8);
+    private static readonly byte[] Pattern = Topics.Of(TopicKind.Pattern, "*"u8, Scope.Ordinary);
 
     private readonly Dictionary<int, string> channels = [];
     private readonly List<Published> published = []; // a message is its index

@@ -4,6 +4,7 @@ using Gache.Primitives.Keys;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Requests;
+using Gache.Store;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.WebUtilities;
 
@@ -29,7 +30,8 @@ internal sealed class HttpSampling
         if (!isKey && target.Path is not ("/keys" or "/batch" or "/txn")) return;
         string command = $"{method} {(isKey ? "/key" : target.Path)}";
         sample.CountRequest(command, client, RequestLog.WithoutWaits(context, microseconds));
-        if (IsError(status)) sample.CountError(new ErrorLabel(command, $"{status}", ReasonPhrases.GetReasonPhrase(status)));
+        if (IsError(status))
+            sample.CountError(new ErrorLabel(command, $"{status}", ReasonPhrases.GetReasonPhrase(status)), Scope.Ordinary);
         if (isKey && status is not (StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden)
             && KeyPath.Check(target.Path[Dispatcher.KeyPrefix.Length..], out KeyPath key) is null
             && KeyQuery.Parse(target.Query, method, out KeyQuery query, out _) is null)
@@ -39,8 +41,8 @@ internal sealed class HttpSampling
     }
 
     /// <summary>Lists the open connections. None belongs to an application, because each request has its own login.</summary>
-    public IEnumerable<TopRow> Connections(int application) =>
-        application != 0 ? [] : open.Select(static one => new TopRow(one.Key.Last, new TopFigures(Count: 1)));
+    public IEnumerable<TopRow> Connections(Scope scope) =>
+        scope.IsApplication ? [] : open.Select(static one => new TopRow(one.Key.Last, new TopFigures(Count: 1)));
 
     /// <summary>Serves a connection, and lists it meanwhile.</summary>
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate http)

@@ -7,6 +7,7 @@ using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
+using Gache.Store;
 
 namespace Gache.Server.Http.Top;
 
@@ -34,19 +35,19 @@ internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClient
         }
 
         if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
-        if (name is null) return SendAsync(context, grant, permit, limit, application: 0);
+        if (name is null) return SendAsync(context, grant, permit, limit, Scope.All);
         if (!grant.MayActAsApplication)
             return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden, "only an administrator whom no rule restricts may use --app");
 
         return users()?.FindApplication(name) is { } found
-            ? SendAsync(context, Grant.Administrator, permit, limit, found.Id)
+            ? SendAsync(context, Grant.Administrator, permit, limit, Scope.Of(found.Id))
             : ProblemAnswer.SendAsync(context, ProblemTable.UserUnknown, "there is no application with this name. Run gache app list");
     }
 
-    private async Task SendAsync(HttpContext context, Grant grant, Permit permit, int limit, int application)
+    private async Task SendAsync(HttpContext context, Grant grant, Permit permit, int limit, Scope scope)
     {
         long began = RequestTime.Now;
-        TopReport report = await cluster.GatherAsync(application).WaitAsync(context.RequestAborted).ConfigureAwait(false);
+        TopReport report = await cluster.GatherAsync(scope).WaitAsync(context.RequestAborted).ConfigureAwait(false);
         RequestTime.Note(context, RequestTime.Spent.ByClient, began); // the first sample takes a second, which is not a slow request
         if (!await permit.HoldsAsync().ConfigureAwait(false))
         {
