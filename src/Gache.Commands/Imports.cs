@@ -19,7 +19,7 @@ public static class Imports
     private const int MaxTextBytes = 256 * 1024;
     private const int ShownKeyBytes = 200;
 
-    /// <summary>Eviction compares each key with all imports.</summary>
+    /// <summary>Eviction compares each key with all imports of its owner.</summary>
     private const int MaxImports = 32;
 
     private static readonly KeyInEachSlot States = new([.. ReservedKeys.Import]);
@@ -82,44 +82,46 @@ public static class Imports
     {
         var keys = (AppliedKeys)context.Stored;
         bool knowsNames = keys.ReachAllSlots(out _).FeatureLevel >= FeatureGates.NamedImports;
+        Scope scope = context.Scope;
         string? name = args.Text(2).Split('/', 2).ElementAtOrDefault(1);
-        ImportedKeys? named = name is not null && knowsNames ? ImportedKeys.Parse(name) : null;
+        ImportedKeys? named = name is not null && knowsNames ? ImportedKeys.Parse(scope, name) : null;
         if (!context.Rights.Allows(KeyAccess.ReadWrite, [])) context.Fail("NOPERM IMPORT needs the permissions --read '' and --write ''");
-        else if (SlotOf(args) is not { } slot || named?.Name != name) context.Fail("ERR invalid slot");
-        else if (knowsNames && args.Is(1, "LIST"u8) && args.Count == 3) List(context, keys);
-        else if (knowsNames && args.Is(1, "RELEASE"u8) && args.Count == 4) Release(context, keys, slot, args[3].ToArray());
+        else if (SlotOf(args) is not { } slot || named?.Name != name || slot != (scope.Slot ?? slot)) context.Fail("ERR invalid slot");
+        else if (knowsNames && args.Is(1, "LIST"u8) && args.Count == 3) List(context, keys, scope);
+        else if (knowsNames && args.Is(1, "RELEASE"u8) && args.Count == 4) Release(context, keys, scope, slot, args[3].ToArray());
         else if (args.Count > 3 && (args[3].Length is 0 or > MaxTextBytes || args.Span(3).Contains((byte)'\n')))
             context.Fail("ERR invalid owner");
-        else ExecuteOn(context, args, keys, slot, named);
+        else ExecuteOn(context, args, keys, scope, slot, named);
     }
 
-    private static void List(CommandContext context, AppliedKeys keys)
+    private static void List(CommandContext context, AppliedKeys keys, Scope scope)
     {
-        List<UnfinishedImport> imports = keys.FindImports();
+        List<UnfinishedImport> imports = keys.FindImports().FindAll(one => one.Scope == scope);
         context.Reply.Array(imports.Count);
         foreach (UnfinishedImport import in imports) context.Reply.Bulk(import.Keys?.Name ?? "");
     }
 
-    private static void Release(CommandContext context, AppliedKeys keys, int slot, byte[] after)
+    private static void Release(CommandContext context, AppliedKeys keys, Scope scope, int slot, byte[] after)
     {
         IEnumerable<UnfinishedImport> running =
-            keys.FindImports().Where(one => !ImportState.Parse(keys.Find(one.StateKey).Value).HasStopped);
-        (slot, after) = new HeldDates(keys, [.. running.Select(static one => one.Keys).OfType<ImportedKeys>()]).Release(slot, after);
+            keys.FindImports().Where(one => one.Scope == scope && !ImportState.Parse(keys.Find(one.StateKey).Value).HasStopped);
+        var dates = new HeldDates(keys, scope, [.. running.Select(static one => one.Keys).OfType<ImportedKeys>()]);
+        (slot, after) = dates.Release(slot, after);
         context.Reply.Array(2);
         context.Reply.Number(slot);
         context.Reply.Bulk(after);
     }
 
-    private static void ExecuteOn(CommandContext context, in RespArgs args, AppliedKeys keys, int slot, ImportedKeys? named)
+    private static void ExecuteOn(CommandContext context, in RespArgs args, AppliedKeys keys, Scope scope, int slot, ImportedKeys? named)
     {
-        List<UnfinishedImport> all = keys.FindImports(), own = all.FindAll(one => one.Keys?.Name == named?.Name);
+        List<UnfinishedImport> all = keys.FindImports(), own = all.FindAll(one => one.Scope == scope && one.Keys?.Name == named?.Name);
         var state = ImportState.Parse(own is [var first, ..] ? keys.Find(first.StateKey).Value : default);
         ImportState next = state;
         RespError? error = null;
         if (args.Is(1, "BEGIN"u8) && args.Count == 5) // the new owner, and the owner that it has seen
         {
             if (state.Owner != args.Text(3)) (error, next) = (CheckOwner(args.Text(4)), state with { Owner = args.Text(3), Batch = 0 });
-            if (!state.Exists) error ??= ErrorOfOthers(all, named);
+            if (!state.Exists) error ??= ErrorOfBegin(all, scope, named);
         }
         else if (args.Is(1, "APPLY"u8) && args.Count >= FirstCommandAt && Numbers.TryParse(args.Span(4), out long batch)
             && args[5].Length <= MaxTextBytes)
@@ -173,9 +175,11 @@ public static class Imports
     }
 
     /// <summary>Returns the error if a new import cannot run beside the unfinished ones; else null.</summary>
-    private static string? ErrorOfOthers(List<UnfinishedImport> others, ImportedKeys? named) =>
-        others.Exists(one => named is null || one.Keys?.Overlaps(named) is not false) ? "ERR another import of these keys is unfinished"
-        : others.Count >= MaxImports ? $"ERR {MaxImports} imports are unfinished. End one with gache import --finish or --abort"
+    private static string? ErrorOfBegin(List<UnfinishedImport> others, Scope scope, ImportedKeys? named) =>
+        named is null && scope.IsApplication ? "ERR the import of an application needs a name" // else it would hold all keys of the shard
+        : others.Exists(one => named is null || one.Keys?.Overlaps(named) is not false) ? "ERR another import of these keys is unfinished"
+        : others.Count(one => one.Scope == scope) >= MaxImports
+            ? $"ERR {MaxImports} imports are unfinished. End one with gache import --finish or --abort"
         : null;
 
     /// <summary>Runs the commands of a batch. Each is its database, its length, and its arguments. Returns the first error.</summary>

@@ -20,7 +20,10 @@ internal static class RedisCommands
         .. CommandTable.All.Select(OnKeys)
             .Concat([.. ScanCommands.All, .. FlushCommands.All, .. TransactionCommands.All, ScriptCommand.Row, FunctionCommand.Row])
             .Concat([.. SearchCommands.All, SearchSettings.Command, .. SubscribeCommands.All, .. ClusterCommands.All])
-            .Append(new RedisCommand(Imports.Row) { Applications = NotForApplications, NeedsInManual = "`--read ''`, `--write ''`" })
+            .Append(new RedisCommand(Imports.Row)
+            {
+                Applications = FromLevel(Store.Commands.FeatureGates.NamedImports), NeedsInManual = "`--read ''`, `--write ''`",
+            })
             .Concat(ConnectionCommands.All)
             .Concat(ServerCommands.All)
             .Concat(Dumps.SyncCommands.All)

@@ -315,7 +315,7 @@ internal sealed class StatusSource(
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
         if (store.Indexes?.Failure is { } index) yield return new Alarm(AlarmCode.IndexFailed, index);
         if (indexSpace.Alarm is { } ofIndexes && !shard.IsMemoryFull) yield return ofIndexes;
-        if (store.Imports.All.Count > 0) yield return ImportUnfinished;
+        if (store.Imports.All.Count > 0) yield return DescribeImports();
         if (DescribeMemory(figures.Bytes, shard) is { } memory)
         {
             string text = backlog.Applications.Length > 0 ? $"{memory.Text}. {backlog.Applications}" : memory.Text;
@@ -325,6 +325,15 @@ internal sealed class StatusSource(
         foreach (Alarm ofBacklog in backlog.Alarms) yield return ofBacklog;
         if (quotaAlarm is not null) yield return quotaAlarm;
         if (space.Answers.Alarm is { } answers) yield return answers;
+    }
+
+    private Alarm DescribeImports()
+    {
+        IEnumerable<string> names =
+            store.Imports.All.Select(one => store.Applications.Find(one.Scope.Application)?.Name).OfType<string>().Distinct();
+        return ImportUnfinished with { Text = ImportUnfinished.Text + string.Concat(names.Take(3).Select(OptionOf)) };
+
+        static string OptionOf(string name) => $". For the application {name}, add --app {name}";
     }
 
     private Alarm Missing(Member member) => new(

@@ -24,7 +24,7 @@ public static class ReservedKeys
     /// <summary>The beginning of the state of an import that holds all keys. The rest of the key chooses its slot.</summary>
     public static ReadOnlySpan<byte> Import => "\0gache/import/"u8;
 
-    /// <summary>The beginning of the state of an import that has named its keys. A hash tag and that name follow.</summary>
+    /// <summary>The beginning of the state of an import with a name. See <see cref="Migration.UnfinishedImports"/>.</summary>
     public static ReadOnlySpan<byte> NamedImport => "\0gache/imports/"u8;
 
     /// <summary>The beginning of the key that marks the flushed keys of its slot. The rest of the key chooses that slot.</summary>

@@ -159,7 +159,7 @@ internal sealed class TransferReport : IDisposable
         string reason = $"{source} has applications{(name is null ? "" : $", such as {name}")}, and this copy would lack their keys";
         if (!AllowsIncomplete)
             throw new TransferException(
-                $"{reason}. Say what to copy: --app NAME for one application (with --from, give its URL instead), "
+                $"{reason}. Say what to copy: --app NAME for one application (with --from: --from-app NAME), "
                 + "or --no-apps for only the ordinary keys. To copy everything, use gache backup and gache restore");
         Warn(reason);
     }

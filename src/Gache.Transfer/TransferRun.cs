@@ -31,6 +31,9 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     /// <summary>True if a file is loaded as Redis does at its start: it may be empty, and a cache may evict its keys.</summary>
     public bool LoadsAsRedis { get; init; }
 
+    /// <inheritdoc cref="KeyFile.NeedsBackup"/>
+    public bool NeedsBackup { get; init; }
+
     /// <summary>Writes the keys of a server as JSON lines.</summary>
     public void Export(RespEndpoint from, Action<ReadOnlySpan<byte>> write)
     {
@@ -53,7 +56,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (ServerLibraries.Read(source) is [_, ..])
             report.Warn("functions are not exported to the file. Copy them with FUNCTION DUMP and FUNCTION RESTORE");
         WarnOfIndexes(source);
-        RdbExport.Write(KeysOf(from, source), write, report, clock);
+        RdbExport.Write(new DistinctKeys(source.StoredDatabaseOf).Of(KeysOf(from, source)), write, report, clock);
     }
 
     /// <summary>Moves the keys of one server to another, or compares them.</summary>
@@ -73,7 +76,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         else if (selection.Application is not null && ServerLibraries.Read(source) is [_, ..]) report.Warn(KeyFile.NoFunctionsWithApp);
         MoveIndexes(source, target);
         survey?.AddTo(report, hasLogin: from.Credentials.Count > 0);
-        evictions?.Finish(to.Application, report);
+        evictions?.Finish(report);
     }
 
     /// <summary>Makes the selected keys of gache equal to those of a server, or compares them.</summary>
@@ -102,6 +105,11 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
             using var run = new FollowRun(from, source, target, selection, LimitsOf(target), mayRemove: confirm is not null, report, clock);
             run.Run();
         }
+        catch (TransferException stop) when (to.Application is { } name && stop.Message.Contains("--abort", StringComparison.Ordinal))
+        {
+            // Without that option, the advised command would end an import of the ordinary keys.
+            throw new TransferException($"{stop.Message}. Add --app {name} to each command", stop.ExitCode);
+        }
         catch (ImportEndedException)
         {
             throw new TransferException("another command ended the import. gache may be missing some changes of the source");
@@ -125,6 +133,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
             Confirm = mode == TransferMode.Copy ? ConfirmExpired : null,
             IsCompared = mode == TransferMode.Verify,
             MayBeEmpty = LoadsAsRedis,
+            NeedsBackup = NeedsBackup,
         };
         IEnumerable<SourceKey> keys = reader.Read(selection);
         if (reader.IsBackup && mode == TransferMode.Copy) report.SkippedDifferent = 0;
@@ -133,12 +142,12 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         Deliver(keys.Select(NoteType), null, target, evictions);
         bool mayLackJson = types.Contains(ValueKind.Hash) && !types.Contains(ValueKind.Json) && !reader.IsBackup && TurnJsonOn is null;
         if (mayLackJson && mode != TransferMode.Verify && target.IsGache && HasJson(target) is true)
-            WarnOfNewJson("the file has no documents, so its server may have had none");
+            WarnOfNewJson(target, "the file has no documents, so its server may have had none");
         if (reader.IsBackup && selection is not { Prefix: [], Database: null } && report.IsEmpty)
             report.Warn("no key matches --prefix and --db");
         ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
         new IndexRestore(target, selection, mode, report) { Overwrites = overwrites }.Run(reader.Indexes);
-        evictions?.Finish(to.Application, report);
+        evictions?.Finish(report);
 
         SourceKey NoteType(SourceKey key)
         {
@@ -206,12 +215,12 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     {
         if (mode == TransferMode.Verify || !target.IsGache || HasJson(target) is not true) return;
         if (source.Run(new RespCommand(null, "COMMAND", "INFO", "json.get")).Items is not [{ IsNull: true }]) return;
-        WarnOfNewJson("the source has none");
+        WarnOfNewJson(target, "the source has none");
     }
 
-    private void WarnOfNewJson(string ofSource)
+    private void WarnOfNewJson(RespSession target, string ofSource)
     {
-        if (selection.Application is not null) return; // the advice would change the cluster for all other applications
+        if (target.Application is not null) return; // the advice would change the cluster for all other applications
         report.Warn($"gache has JSON commands, and {ofSource}. An application that probes for them, such as Dapr, "
             + "may then fail to read its keys. To avoid that, run gache cluster json off");
     }
@@ -228,23 +237,29 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
                 return !isJsonOff || TurnJsonOn is not null;
             }),
             HasOpaqueStrings = gache.FeatureLevel >= FeatureGates.OpaqueStrings,
+            Database = selection.Database is { } database ? gache.NumberOf(database) : null,
         };
     }
 
     private string DescribeRemoval(RespEndpoint from, RespEndpoint to) =>
         $"{to.Name} will lose each key that {from.Name} does not have, in "
-        + (selection.Database is { } database ? $"database {database}" : "all databases")
-        + (selection.Application is { } application ? $" of the application {application}" : "")
+        + ((to.Database ?? selection.Database) is { } database ? $"database {database}" : "all databases")
+        + (to.Application is { } application ? $" of the application {application}" : "")
         + (selection.Prefix is [] ? "" : $". This applies only to keys that begin with {TransferReport.Quote(selection.Prefix)}");
 
     /// <summary>If an unfinished import went on after a copy of its source, it would apply changes that the keys have already.</summary>
     private void RefuseDuringFollow(RespSession source, RespSession target)
     {
-        if (target.Run(new RespCommand(null, "IMPORT", "STATE", 0)).Error is not null) return; // an application, or too few permissions
-        var own = new ImportedKeys(selection.Database, selection.Prefix);
+        var state = new RespCommand(null, "IMPORT", "STATE", target.Slots.Slots.First());
+        if (target.Run(state).Error is not null) return; // too few permissions
+        ImportedKeys own = TargetShard.KeysOf(target, selection);
         List<List<TargetShard>> imports = TargetShard.FindImports(target, out _);
         if (imports.Exists(one => one[0].Keys?.Overlaps(own) is not false && (report.IsMirror || ImportNote.SourceOf(one) == source.Name)))
-            throw new TransferException("an import with --follow is unfinished. Run gache import --finish or gache import --abort first");
+        {
+            string option = target.Application is { } name ? $" --app {name}" : "";
+            throw new TransferException(
+                $"an import with --follow is unfinished. Run gache import --finish{option} or gache import --abort{option} first");
+        }
     }
 
     private void WriteDifferences(

@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Transfer.Follow;
+using Gache.Transfer.Model;
 using Xunit;
 
 namespace Gache.Transfer.Tests;
@@ -18,7 +19,8 @@ public sealed class ImportNoteTests
         void Lose(int first, int count)
         {
             foreach (int i in Enumerable.Range(first, count))
-                note.Lost.Filter(SourceCommand.Removal(0, Encoding.ASCII.GetBytes($"{i,1000}"), "too large"), []);
+                note.Lost.Filter(
+                    SourceCommand.Removal(0, Encoding.ASCII.GetBytes($"{i,1000}"), "too large"), TargetLimits.Highest, []);
         }
 
         (int, int) Reread() => ImportNote.Parse(note.Encode()) is { } read ? (read.Positions.Count, read.Lost.All.Count()) : (-1, -1);

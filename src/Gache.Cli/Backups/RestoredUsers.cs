@@ -10,6 +10,10 @@ namespace Gache.Cli.Backups;
 internal sealed class RestoredUsers
 {
     private const string OldTokens = "Tokens that were revoked since the backup are valid again: check gache access list.";
+    private const string OldPasswords = "Applications have the passwords of the backup: revoked ones are valid again, and newer ones "
+        + "are not. Check gache app list, and replace a leaked password with gache app set NAME --rotate, and then --revoke-old.";
+
+    private const string NoPasswords = "Applications have no passwords. Give each a new one with gache app set NAME --rotate.";
     private const string EndedLogins = "all tokens and the permissions of 'anyone' are revoked: check gache access list.";
 
     private readonly string? keyFile;
@@ -57,6 +61,15 @@ internal sealed class RestoredUsers
     /// <param name="document">The users, as the backup has them.</param>
     /// <exception cref="BackupFailedException">No key that is at hand has signed them.</exception>
     public byte[] Carry(byte[] document)
+    {
+        byte[] carried = Sign(document);
+        Application[] applications = [.. AccessDocument.ApplicationsIn(carried).Where(static one => !one.IsRemoved)];
+        if (applications is [_, ..])
+            Notes = [.. Notes, applications.Any(static one => one.PasswordHashes.Count > 0) ? OldPasswords : NoPasswords];
+        return carried;
+    }
+
+    private byte[] Sign(byte[] document)
     {
         areUnsigned = AccessDocument.ReadUnsigned(document) is not null;
         if (areUnsigned)

@@ -59,6 +59,6 @@ internal sealed class StoreDump(ShardId shard, Func<Stream> openSpool, Cancellat
         if (slot == Slot.Of(ReservedKeys.Functions))
             foreach (byte[] code in StoredLibraries.TextsIn(keys.Context)) yield return new RdbLibrary(code);
 
-        foreach ((RdbKey key, _) in keys.Read(new([], null))) yield return key;
+        foreach ((RdbKey key, _) in keys.Read(new([], null), Scope.Ordinary)) yield return key;
     }
 }

@@ -35,7 +35,7 @@ internal static class ExportCommand
         {
             file, format, to,
         };
-        var options = new TransferOptions();
+        var options = new TransferOptions(isImport: false);
         options.AddTo(command);
         command.WithExamples(
             "gache export --prefix app/ > app.jsonl",

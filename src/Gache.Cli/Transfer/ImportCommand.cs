@@ -28,8 +28,8 @@ internal static class ImportCommand
 
     private static readonly string[] OfKeys =
     [
-        "--prefix", "--db", "--app", "--no-apps", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl", "--count-downtime",
-        "--conflict-prefix",
+        "--prefix", "--db", "--to-db", "--app", "--from-app", "--no-apps", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl",
+        "--count-downtime", "--conflict-prefix",
     ];
 
     /// <summary>Creates the command with its options.</summary>
@@ -62,8 +62,8 @@ internal static class ImportCommand
         {
             file, from, leaseTtl, downtime, conflictPrefix, users,
         };
-        var options = new TransferOptions();
-        var past = new PastOptions(clock) { ApplicationOf = parse => options.ApplicationOf(parse) ?? "" };
+        var options = new TransferOptions(isImport: true);
+        var past = new PastOptions(clock) { ApplicationOf = parse => options.SourceApplicationOf(parse) ?? "" };
         past.AddTo(command);
         var live = new LiveOptions();
         live.AddTo(command);
@@ -71,6 +71,7 @@ internal static class ImportCommand
         command.WithExamples(
             "gache import dump.rdb",
             "gache import nightly.gache --prefix user:",
+            "gache import nightly.gache --from-app shop --app staging",
             "gache import --as-of 14:02 --prefix order:",
             "gache import s3://bucket/shop --as-of 26h",
             "gache import --from redis://old:6379 --dry-run",
@@ -85,21 +86,24 @@ internal static class ImportCommand
             if (url is null && !isStored && path?.Contains("://", StringComparison.Ordinal) is true) (path, url) = (null, path);
             bool finishes = parse.GetValue(live.Finish), aborts = parse.GetValue(live.Abort);
             bool choosesKeys = OfKeys.Any(name => parse.GetResult(name) is OptionResult { Implicit: false });
+            bool readsCluster = (path ?? url) is null && !past.AreGiven(parse) && options.NamesBothSides(parse);
+            bool hasServer = url is not null || readsCluster;
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
                 : parse.GetValue(users) && (past.AreGiven(parse) || choosesKeys)
                     ? $"--users copies no keys, so it cannot be combined with --as-of, {string.Join(", ", OfKeys)}"
-                : live.FindConflict(parse, hasFile: path is not null, hasServer: url is not null) is { } conflict ? conflict
+                : live.FindConflict(parse, hasFile: path is not null, hasServer) is { } conflict ? conflict
                 : finishes || aborts ? null
                 : FaultOfConflictPrefix(parse, parse.GetValue(conflictPrefix)) is { } fault ? fault
                 : past.AreGiven(parse) ? (isStored || (path ?? url) is null ? null : OneSource)
-                : (path is null) == (url is null) ? "give one source: a FILE, - for stdin, or --from redis://HOST:PORT"
-                : url is not null && parse.GetValue(downtime) is true ? KeyFile.DowntimeNeedsBackup
+                : (path is not null) == hasServer ? "give one source: a FILE, - for stdin, or --from redis://HOST:PORT"
+                : hasServer && parse.GetValue(downtime) is true ? KeyFile.DowntimeNeedsBackup
                 : null;
             if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
             if (finishes || aborts) return options.EndImportAsync(parse, terminal, clock, finishes);
             Action<string>? confirm = parse.GetValue(live.Mirror) ? question => live.Confirm(parse, terminal, question) : null;
             return options.RunAsync(parse, terminal, clock, url, writesFile: false, (run, gache, redis) =>
             {
+                if (readsCluster) redis = options.SourceIn(parse, gache);
                 if (parse.GetValue(conflictPrefix) is { } prefix) run.Report.ConflictPrefix = Encoding.UTF8.GetBytes(prefix);
                 run.ConfirmExpired = () => live.Confirm(parse, terminal, "The expired keys will not be imported.");
                 if (parse.GetValue(users)) run.MoveUsers(redis, path, terminal.Input, gache);

@@ -39,13 +39,13 @@ internal sealed class LiveOptions
             parse.CommandResult.Children.OfType<OptionResult>().Where(static one => !one.Implicit).Select(static one => one.Option.Name);
         if (Array.Find([Finish, Abort], parse.GetValue) is { } end)
         {
-            bool hasMore = hasFile || hasServer || given.Except([end.Name, "--db", "--prefix", "--at", "--as", "--json", "--yes"]).Any();
-            return hasMore ? $"{end.Name} takes no source, and accepts only the options --db, --prefix, --at, --as and --json" : null;
+            string[] allowed = ["--app", "--db", "--to-db", "--prefix", "--at", "--as", "--json"];
+            bool hasMore = hasFile || hasServer || given.Except([end.Name, "--yes", .. allowed]).Any();
+            return hasMore ? $"{end.Name} takes no source, and accepts only the options {string.Join(", ", allowed)}" : null;
         }
 
         if (Array.Find([Follow, Mirror], parse.GetValue) is not { } chosen) return null;
         if (!hasServer) return $"{chosen.Name} needs a server: give --from redis://HOST:PORT";
-        if (chosen == Follow && given.Contains("--app")) return "--follow and --app cannot be combined. Use --mirror";
         string[] excluded = chosen == Follow ? ["--allow-incomplete", "--overwrite", "--dry-run", "--verify"] : ["--allow-incomplete"];
         return given.Intersect(excluded).FirstOrDefault() is { } other ? $"{chosen.Name} and {other} cannot be combined" : null;
     }

@@ -4,6 +4,7 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Cli.Values;
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Migration;
 using Gache.Transfer;
 using Gache.Transfer.Follow;
@@ -13,14 +14,20 @@ using Gache.Transfer.Resp;
 namespace Gache.Cli.Transfer;
 
 /// <summary>The options that <c>export</c> and <c>import</c> share.</summary>
-internal sealed class TransferOptions
+/// <param name="isImport">True if the cluster is the target.</param>
+internal sealed class TransferOptions(bool isImport)
 {
     private readonly ClusterOptions cluster = new();
     private readonly Option<string?> prefix = new("--prefix") { HelpName = "TEXT", Description = "only the keys with this prefix" };
     private readonly Option<int?> database = new("--db") { HelpName = "N", Description = "only the keys of this database [all]" };
+    private readonly Option<int?> toDatabase = new("--to-db") { HelpName = "N", Description = "write the keys of --db into this database" };
     private readonly Option<string?> application = new("--app")
     {
         HelpName = "NAME", Description = "the keys of this application, instead of the cluster's other keys",
+    };
+    private readonly Option<string?> fromApplication = new("--from-app")
+    {
+        HelpName = "NAME", Description = "read this application of a backup, an archive, --from, or else this cluster",
     };
     private readonly Option<bool> noApplications = new("--no-apps")
     {
@@ -47,14 +54,33 @@ internal sealed class TransferOptions
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
     {
+        Option[] ofSource = isImport ? [fromApplication] : [];
         Option[] all =
-            [prefix, database, application, noApplications, overwrite, dryRun, verify, allowIncomplete, authority, certificate, privateKey];
+        [
+            prefix, database, toDatabase, application, .. ofSource, noApplications, overwrite, dryRun, verify, allowIncomplete,
+            authority, certificate, privateKey,
+        ];
         foreach (Option option in all) command.Options.Add(option);
         cluster.AddTo(command);
     }
 
-    /// <summary>Returns the name that <c>--app</c> gives, or null.</summary>
-    public string? ApplicationOf(ParseResult parse) => parse.GetValue(application) is { } typed ? TypedText.Clean(typed) : null;
+    /// <summary>Returns the application whose keys are read from a backup or from the history, or null.</summary>
+    public string? SourceApplicationOf(ParseResult parse) =>
+        parse.GetValue(noApplications) ? null : FromApplicationOf(parse) ?? ApplicationOf(parse);
+
+    /// <summary>Returns true if the options name a source and a target, so that the cluster itself can be both.</summary>
+    public bool NamesBothSides(ParseResult parse) =>
+        FromApplicationOf(parse) is not null || (parse.GetValue(noApplications) && ApplicationOf(parse) is not null);
+
+    /// <summary>Returns the cluster as the source of an import into itself.</summary>
+    /// <exception cref="TransferException">The source is the target.</exception>
+    public RespEndpoint SourceIn(ParseResult parse, RespEndpoint gache)
+    {
+        string? name = FromApplicationOf(parse);
+        if (name == (gache.Application ?? name) && (gache.Database is null || gache.Database == parse.GetValue(database)))
+            throw new TransferException("the source is the target: give another --app, a backup, --as-of or --from", ToolExitCode.Usage);
+        return gache with { Name = name is null ? gache.Name : $"the application {name}", Application = name, Database = null };
+    }
 
     /// <summary>Returns the message for an unknown option, which the parser has taken for the name of the file.</summary>
     public static string NameUnknown(Command command, string typed)
@@ -97,13 +123,20 @@ internal sealed class TransferOptions
             byte[] start = Encoding.UTF8.GetBytes(parse.GetValue(prefix) ?? "");
             KeySelection selection = new(start, parse.GetValue(database) ?? url?.Database)
             {
-                Application = ApplicationOf(parse),
+                Application = SourceApplicationOf(parse),
                 OmitsApplications = parse.GetValue(noApplications),
             };
-            RespEndpoint gache = RespEndpoint.OfGache(target.Addresses, target.Login) with { Application = selection.Application };
-            var run = new TransferRun(mode, selection, parse.GetValue(overwrite), report, clock);
+            RespEndpoint gache = RespEndpoint.OfGache(target.Addresses, target.Login) with { Application = ApplicationOf(parse) };
+            string? fromName = FromApplicationOf(parse);
+            if (isImport) gache = gache with { Database = parse.GetValue(toDatabase) };
+            if (redis is not null) redis = redis with { Application = fromName, Database = isImport ? null : parse.GetValue(toDatabase) };
+            var run = new TransferRun(mode, selection, parse.GetValue(overwrite), report, clock) { NeedsBackup = fromName is not null };
             await Task.Factory.StartNew(
-                () => transfer(run, gache, redis),
+                () =>
+                {
+                    if (fromName is not null) CheckThatTargetIsNamed(gache, clock);
+                    transfer(run, gache, redis);
+                },
                 CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
             if (report.IsEmpty && ValueCommand.HintAtStar(parse.GetValue(prefix) ?? "", "--prefix ") is { } hint)
                 report.Warn($"no key has this prefix; {hint}");
@@ -132,9 +165,10 @@ internal sealed class TransferOptions
 
         void Run()
         {
-            using RespSession gache = RespSession.Open(RespEndpoint.OfGache(target.Addresses, target.Login), clock);
-            (int? number, string? start) = (parse.GetValue(database), parse.GetValue(prefix));
-            ImportedKeys? chosen = number is null && start is null ? null : new(number, Encoding.UTF8.GetBytes(start ?? ""));
+            RespEndpoint endpoint = RespEndpoint.OfGache(target.Addresses, target.Login) with { Application = ApplicationOf(parse) };
+            using RespSession gache = RespSession.Open(endpoint, clock);
+            (int? number, string? start) = (parse.GetValue(toDatabase) ?? parse.GetValue(database), parse.GetValue(prefix));
+            ImportedKeys? chosen = number is null && start is null ? null : new(gache.Scope, number, Encoding.UTF8.GetBytes(start ?? ""));
             var end = new ImportEnd(gache, chosen, clock, terminal.Errors.WriteLine);
             terminal.Output.WriteLine(Printable.Line(finishes ? end.Finish() : end.Abort()));
         }
@@ -143,17 +177,37 @@ internal sealed class TransferOptions
     private static Option<string?> FileOption(string name, string description) =>
         new(name) { HelpName = "FILE", Description = description };
 
+    private static string? Clean(string? typed) => typed is null ? null : TypedText.Clean(typed);
+
+    /// <summary>A forgotten <c>--app</c> must not put an application's keys where other users read them.</summary>
+    private static void CheckThatTargetIsNamed(RespEndpoint gache, TimeProvider clock)
+    {
+        using RespSession target = RespSession.Open(gache, clock);
+        if (target.HidesApplications)
+            throw new TransferException("--from-app names only the source. Name the target with --app", ToolExitCode.Usage);
+    }
+
+    private string? ApplicationOf(ParseResult parse) => Clean(parse.GetValue(application));
+
+    private string? FromApplicationOf(ParseResult parse) => isImport ? Clean(parse.GetValue(fromApplication)) : null;
+
     private string? FindConflict(ParseResult parse, RedisUrl? url, bool writesFile)
     {
         int? chosen = parse.GetValue(database);
         if (chosen < 0) return $"--db {chosen} is not valid: give the number of a database, 0 or more";
         if (url?.Database is { } named && (chosen ?? named) != named)
             return "--db and the Redis address specify different databases. Remove one of the two";
+        if (parse.GetValue(toDatabase) is { } written)
+        {
+            if (writesFile) return "--to-db needs --to. For a file, give it to gache import";
+            if ((chosen ?? url?.Database) is null) return "--to-db needs --db, the database of the source";
+            if (written < 0 || (isImport && written >= Databases.Count))
+                return $"--to-db {written} is not valid: gache has the databases 0 to {Databases.Count - 1}";
+        }
 
-        // In an import from a server, --app names the target and --no-apps applies to the source.
-        bool readsUrl = url is not null && parse.CommandResult.Command.Name == "import";
-        if (parse.GetValue(noApplications) && ApplicationOf(parse) is not null && !readsUrl)
-            return "--app and --no-apps select different keys. Remove one of the two";
+        Option<string?> ofSource = isImport ? fromApplication : application;
+        if (parse.GetValue(noApplications) && parse.GetValue(ofSource) is not null)
+            return $"{ofSource.Name} and --no-apps select different keys. Remove one of the two";
         if (writesFile && Array.Find([overwrite, dryRun, verify], parse.GetValue) is { } option)
             return $"{option.Name} needs --to. To check a file, use: gache import {option.Name} FILE";
         if (parse.GetValue(verify) && (parse.GetValue(overwrite) || parse.GetValue(dryRun)))

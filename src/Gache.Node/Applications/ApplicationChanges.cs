@@ -128,9 +128,8 @@ internal sealed class ApplicationChanges(
 
         using var late = new CancellationTokenSource(Timeout, router.Time);
         var work = new ManyWork(router, settings.ForwardTimeout);
-        for (int number = 0; number < Databases.Count; number++)
+        foreach (byte[] prefix in PrefixesOf(Scope.Of(id)))
         {
-            byte[] prefix = Databases.PrefixOf(Databases.Of(id, number)).ToArray();
             var deletion = new PrefixDeletion(
                 caller.Permit, work, router, own, prefix, ScanPosition.Start, Slot.Count - 1, hidesFailovers: true);
             while (!deletion.IsComplete)
@@ -144,6 +143,13 @@ internal sealed class ApplicationChanges(
         (_, Declined? why) = await keeper.ChangeAsync(document => (document.WithoutApplication(id), null)).ConfigureAwait(false);
         return (why is null, why);
     }
+
+    /// <summary>Returns the prefixes of all that the stores keep for an application.</summary>
+    private static IEnumerable<byte[]> PrefixesOf(Scope scope) =>
+    [
+        .. Enumerable.Range(0, Databases.Count).Select(number => Databases.PrefixOf(scope.DatabaseOf(number)).ToArray()),
+        Store.Migration.UnfinishedImports.PrefixOf(scope),
+    ];
 
     /// <summary>Returns true if the setting would still fit during the removal of all applications, so that none is refused.</summary>
     private static bool Fits(AccessDocument document)

@@ -81,7 +81,8 @@ internal static class CommandList
             : args.Is(3, "PATTERN"u8) ? one => Glob.IsMatch(args.Span(4), Encoding.ASCII.GetBytes(one.Name), ignoresCase: true)
             : null;
         if (isWanted is null) return CommandErrors.Syntax;
-        RedisCommand[] found = [.. Rows.Values.Where(one => Exists(session, one) && isWanted(one))];
+        IEnumerable<RedisCommand> own = Rows.Values.Where(one => !session.Login.Scope.IsApplication || one.Applications.Allows(one.Name));
+        RedisCommand[] found = [.. own.Where(one => Exists(session, one) && isWanted(one))];
         reply.Array(found.Length);
         foreach (RedisCommand command in found) reply.Bulk(command.Name.ToLowerInvariant());
         return null;

@@ -11,8 +11,8 @@ using Gache.Store.Scans;
 
 namespace Gache.Redis.Dumps;
 
-/// <summary>Reads the functions and the keys of all shards and databases into a file. Each key is of one moment.</summary>
-internal sealed class DumpReader(RedisSession session, Permit permit, IShard own, DumpFile file)
+/// <summary>Reads the functions and the keys of one scope from all shards into a file. Each key is of one moment.</summary>
+internal sealed class DumpReader(RedisSession session, Scope scope, Permit permit, IShard own, DumpFile file)
 {
     private const int KeysAtOnce = 256;
     private const int ShownKeyBytes = 200;
@@ -26,10 +26,10 @@ internal sealed class DumpReader(RedisSession session, Permit permit, IShard own
     public async Task<RespError?> ReadAsync()
     {
         session.IsStandalone = true; // a job that asks one node must not take one shard for the whole
-        RespError? error = await ReadLibrariesAsync().ConfigureAwait(false);
+        RespError? error = scope.IsApplication ? null : await ReadLibrariesAsync().ConfigureAwait(false);
         for (int database = 0; database < Databases.Count && session.Sync == SyncRequest.WholeDump; database++)
         {
-            session.Database = database;
+            session.Database = scope.DatabaseOf(database);
             error ??= await ReadDatabaseAsync().ConfigureAwait(false);
         }
 
@@ -105,7 +105,7 @@ internal sealed class DumpReader(RedisSession session, Permit permit, IShard own
         if (Replies.ErrorOf(replies) is { } error) return error;
         if (Replies.IsNull(replies)) return null;
         int length = (int)Replies.TakeHead(ref replies);
-        file.Records.AddKey(session.Database, key, date < 0 ? null : date, replies[..length]);
+        file.Records.AddKey(Databases.NumberOf(session.Database), key, date < 0 ? null : date, replies[..length]);
         return null;
     }
 

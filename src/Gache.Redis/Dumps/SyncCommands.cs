@@ -37,12 +37,12 @@ internal static partial class SyncCommands
     [
         new("REPLCONF", CommandGroup.Connection, "(option value)…", -3, "selects what `SYNC` sends")
         {
-            Applications = NotForApplications,
+            Applications = ForApplications,
             Traits = CommandTraits.Admin, Answer = Configure,
         },
         new("SYNC", CommandGroup.Connection, "", 1, "sends [a dump](backups.md#a-dump-with-redis-cli), and closes the connection")
         {
-            Applications = NotForApplications,
+            Applications = ForApplications,
             Traits = CommandTraits.Admin, Needs = Rights.Observe, NeedsInManual = "`--observe`, `--read ''`", Later = AnswerAsync,
         },
     ];
@@ -66,7 +66,8 @@ internal static partial class SyncCommands
     {
         if (!await session.Deadline.DisarmAsync().ConfigureAwait(false)) return; // a dump may take any time
         session.Login.Identify(out Grant grant);
-        RespError? error = grant.ForCommand(Rights.Observe) is not { } permit || grant.ForAll(Rights.Read, []) is null
+        Rights role = grant.Scope.IsApplication ? Rights.None : Rights.Observe; // an application gets only its own keys
+        RespError? error = grant.ForCommand(role) is not { } permit || grant.ForAll(Rights.Read, []) is null
                 ? "NOPERM a dump needs the permissions --observe and --read '', or the rule %R~*"
             : session.Sync == SyncRequest.Replication ? NoReplicas
             : session.Host.Shard is not { } own ? RedisErrors.Starting
@@ -78,7 +79,8 @@ internal static partial class SyncCommands
     private static async Task<RespError?> CheckApplicationsAsync(RedisSession session, Grant grant, Permit permit, IShard own)
     {
         RedisHost host = session.Host;
-        if (session.Sync != SyncRequest.WholeDump || host.Access?.Rules?.Document.Applications is not { Count: > 0 } all) return null;
+        if (session.Sync != SyncRequest.WholeDump || grant.Scope.IsApplication) return null;
+        if (host.Access?.Rules?.Document.Applications is not { Count: > 0 } all) return null;
         if (!grant.ExpectsApplications)
         {
             LogLacksApplications(host.Node.Log);
@@ -115,7 +117,8 @@ internal static partial class SyncCommands
             session.Details.IsDumping = true;
             session.HasKilledItself = true; // the reader changes the session's database and its view of the cluster
             using var file = new DumpFile(session, own);
-            if (await new DumpReader(session, permit, own, file).ReadAsync().ConfigureAwait(false) is { } error) return error;
+            var reader = new DumpReader(session, grant.Scope, permit, own, file);
+            if (await reader.ReadAsync().ConfigureAwait(false) is { } error) return error;
             await file.SendAsync(permit).ConfigureAwait(false);
             return null;
         }

@@ -156,6 +156,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             Invocation invocation = session.InvocationOf(command!, args);
             Permit? permit = (error ??= unknown) is null ? RedisLogin.Authorize(grant, invocation, out error) : null;
             error ??= session.MovedTo(invocation);
+            if (error is null && command!.Applications.Level > 0) error = command.Applications.ErrorOfLevel(session, command);
             if (error is null && command!.Script != ScriptArgument.None)
             {
                 bool isFound = at == first

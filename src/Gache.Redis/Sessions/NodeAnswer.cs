@@ -41,6 +41,7 @@ internal static class NodeAnswer
         Permit? permit = error is null || command.IsForAll
             ? RedisLogin.Authorize(grant, invocation, out error)
             : null;
+        error ??= command.Applications.ErrorOfLevel(session, command);
         bool isMoved = error is null && (error = session.MovedTo(invocation)) is not null; // the client then watches elsewhere
         if (error is null && session.Queue is null && sent is { } login)
         {

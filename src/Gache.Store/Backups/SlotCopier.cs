@@ -29,6 +29,9 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
 {
     private const int MostTries = 4;
 
+    /// <summary>The most pages of one call: 8 MiB, and about 16 ms.</summary>
+    private const int MostPagesAtOnce = 32;
+
     private volatile SlotsCapture? capture;
     private (int Slot, int Tries) begun; // where the present capture began, and how many have begun there
 
@@ -54,6 +57,10 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
     }
 
     /// <summary>Copies the next page, with about half a millisecond of work. The first one may be empty.</summary>
+    /// <remarks>
+    /// A slot must be of one index, and may be nearly the whole store. So while the old records fill up, a call copies several pages.
+    /// The writers get less of the thread then, until the copy frees old records as fast as they come.
+    /// </remarks>
     /// <param name="store">The state.</param>
     /// <param name="now">The shard's store time, in milliseconds.</param>
     /// <param name="target">Takes the page.</param>
@@ -72,8 +79,13 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
             if (Load(store) is not null) return CopyState.More;
         }
 
-        capture.WritePage(target);
-        store.Trim(store.WaitsInApply);
+        for (int pages = CountPages(capture.KeptBytes); pages > 0; pages--)
+        {
+            capture.WritePage(target);
+            store.Trim(store.WaitsInApply);
+            if (capture.NextSlot is null || (pages > 1 && Load(store) is not null)) break;
+        }
+
         if (capture.NextSlot is not null) return CopyState.More;
         capture.End();
         return CopyState.Complete;
@@ -81,6 +93,11 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
 
     /// <summary>Frees the old records. Call this on the thread that owns the store when no more pages are wanted.</summary>
     public void Abandon() => capture?.End();
+
+    /// <summary>Doubles the pages for each eighth of the limit, from a quarter on. A slot that begins again gets the most at once.</summary>
+    private int CountPages(long keptBytes) => begun.Tries > 1
+        ? MostPagesAtOnce
+        : Math.Min(MostPagesAtOnce, 1 << (int)Math.Clamp((8.0 * keptBytes / maxKeptBytes) - 1, 0, 8));
 
     /// <summary>Describes the wanted slots as they are now. Empty slots in a row get one description.</summary>
     private IEnumerable<CopiedSlots> Describe(KeyValueStore store, ulong now, int from)

@@ -8,8 +8,9 @@ namespace Gache.Store.Migration;
 
 /// <summary>Turns the dates that an import has held (<see cref="Dates"/>) into dates that pass. One object does one slice.</summary>
 /// <param name="keys">The keys of the present command.</param>
+/// <param name="scope">The owner of the dates. The caller must not see the names of other keys.</param>
 /// <param name="running">The keys of imports that go on. Their dates stay held.</param>
-public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> running)
+public sealed class HeldDates(AppliedKeys keys, Scope scope, IReadOnlyList<ImportedKeys> running)
 {
     /// <summary>The work of a slice, in passed records: some milliseconds. Its effects always fit into one entry.</summary>
     private const int MaxWork = 1 << 18;
@@ -21,6 +22,15 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
     private const int WorkOfChange = 64;
 
     private readonly KeyValueStore store = keys.ReachAllSlots(out _);
+
+    /// <summary>The places at which the owner's keys follow foreign ones, in order. Database 0 goes on behind the reserved keys.</summary>
+    private readonly byte[][] starts =
+    [
+        .. Enumerable.Range(0, Databases.Count).Select(scope.DatabaseOf)
+            .Select(static database => (database == 0 ? ReservedKeys.End : Databases.PrefixOf(database)).ToArray())
+            .Order(Comparer<byte[]>.Create(static (one, other) => one.AsSpan().SequenceCompareTo(other))),
+    ];
+
     private long work;
     private long loadedBytes; // of the pager, when the work was last counted
 
@@ -36,6 +46,7 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
             bool hasExpiries = store.Table.Dues.AreThereIn(slot) || store.Table.Dues.AreThereIn(DueKeys.HashesOf(slot));
             if (hasExpiries && store.Table.Blocks.ColdBytes > 0 && searched++ % SlotsBetweenLoads == 0) store.LoadAllKeys(slot, after);
             if (hasExpiries && !TryReleaseSlot(slot, ref after)) break;
+            if (slot == scope.Slot) return (Slot.Count, []);
         }
 
         return (slot, after);
@@ -48,9 +59,10 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
         {
             if (work >= MaxWork || keys.IsRefused) return false;
             BlockRecord record = cursor.Record;
-            if (Databases.ApplicationOf(record.Key) > 0) // no import holds their dates, and the caller must not see their names
+            if (Scope.OfKey(record.Key) != scope)
             {
-                cursor.SeekFrom(store.Table.Blocks, slot, ReservedKeys.End);
+                if (FindOwnAfter(record.Key) is not { } next) return true;
+                cursor.SeekFrom(store.Table.Blocks, slot, next);
                 continue;
             }
 
@@ -85,6 +97,15 @@ public sealed class HeldDates(AppliedKeys keys, IReadOnlyList<ImportedKeys> runn
         }
 
         return true;
+    }
+
+    /// <summary>Returns the first place after a foreign key at which the owner may have keys; null if there is none.</summary>
+    private byte[]? FindOwnAfter(ReadOnlySpan<byte> key)
+    {
+        foreach (byte[] start in starts)
+            if (key.SequenceCompareTo(start) < 0) return start;
+
+        return null;
     }
 
     private bool IsOfRunningImport(ReadOnlySpan<byte> key)

@@ -23,6 +23,8 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
     /// <summary>Small slots leave the store together, after this much of the backup. Each removal passes all slots.</summary>
     private const int BytesBetweenRemovals = 1 << 20;
 
+    private const int MaxNamedApplications = 10;
+
     private static readonly int FunctionsSlot = Slot.Of(ReservedKeys.Functions);
     private static readonly int IndexesSlot = Slot.Of(ReservedKeys.IndexCatalog);
     private static readonly int AccessSlot = Slot.Of(ReservedKeys.Access);
@@ -90,70 +92,79 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
 
     private BackupReader Open() => BackupReader.OpenAsync(open(), CancellationToken.None).GetAwaiter().GetResult();
 
-    /// <summary>Checks the whole backup, and returns how often it has each slot with chosen keys. Only the last copy counts.</summary>
-    /// <returns>The counts for the selection, and those for the slots in which any application may have such keys.</returns>
-    private (int[] Chosen, int[] OfApplications) CountCopies(KeySelection selection)
+    /// <summary>Returns the counts of some slots, and 0 for the others.</summary>
+    private static int[] Only(int[] copies, Func<int, bool> isWanted) => [.. copies.Select((count, slot) => isWanted(slot) ? count : 0)];
+
+    private static bool IsSelected(ReadOnlySpan<byte> key, KeySelection selection) =>
+        Databases.Of(key) is var database and not Databases.None
+        && (selection.Database ?? Databases.NumberOf(database)) == Databases.NumberOf(database)
+        && Databases.NameOf(key).StartsWith(selection.Prefix);
+
+    /// <summary>Checks the whole backup, and finds the selected keys of all owners. So no other owner's large slot is loaded.</summary>
+    /// <returns>How often the backup has each slot, of which only the last copy counts; and the slots of each owner's keys.</returns>
+    private (int[] Copies, Dictionary<Scope, SlotSet> Slots) Survey(KeySelection selection)
     {
-        var wanted = SlotSet.Of(FunctionsSlot, FunctionsSlot);
-        wanted.Add(IndexesSlot);
-        wanted.Add(AccessSlot);
-        var ofApplications = new SlotSet();
-        Func<ReadOnlySpan<byte>, bool> isOfApplication =
-            key => Databases.ApplicationOf(key) > 0 && Databases.NameOf(key).StartsWith(selection.Prefix);
-        Func<ReadOnlySpan<byte>, bool> isChosen = selection.Application is not null ? isOfApplication
-            : key => Databases.NameOf(key).StartsWith(selection.Prefix) && (selection.Database ?? Databases.Of(key)) == Databases.Of(key);
-        int[] copies = new int[Slot.Count];
+        (int[] copies, Dictionary<Scope, SlotSet> slots) = (new int[Slot.Count], []);
         BackupReader backup = Open();
+        Func<ReadOnlySpan<byte>, bool> note = Note;
         for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)
         {
-            if (kind == BackupFrameKind.Records && !wanted.Contains(backup.Slot) && backup.MayHaveKey(isChosen)) wanted.Add(backup.Slot);
-            if (kind == BackupFrameKind.Records && backup.MayHaveKey(isOfApplication)) ofApplications.Add(backup.Slot);
+            if (kind == BackupFrameKind.Records && backup.MayHaveKey(note))
+                throw new BackupDamagedException($"slot {backup.Slot} differs from what was backed up");
             for (int slot = backup.Slots.First; kind == BackupFrameKind.Slots && slot <= backup.Slots.Last; slot++) copies[slot]++;
         }
 
         backup.CheckThatAllIsThere();
-        return (Of(wanted), Of(ofApplications));
+        return (copies, slots);
 
-        int[] Of(SlotSet slots) => [.. copies.Select((count, slot) => slots.Contains(slot) ? count : 0)];
+        // It wants no key, so that it gets all. Then only a record that is not valid ends the search.
+        bool Note(ReadOnlySpan<byte> key)
+        {
+            if (!IsSelected(key, selection)) return false;
+            if (!slots.TryGetValue(Scope.OfKey(key), out SlotSet? ofOwner)) slots[Scope.OfKey(key)] = ofOwner = new SlotSet();
+            ofOwner.Add(backup.Slot);
+            return false;
+        }
     }
 
-    private OverdueKeys CountOverdue(KeySelection selection, int application)
+    private OverdueKeys CountOverdue(KeySelection selection, Scope scope)
     {
         BackupReader backup = Open();
         var overdue = new OverdueKeys(new BackupAge(backup.Begun, clock.GetUtcNow(), countsDowntime))
         {
-            IsChosen = key => Databases.Of(key) is var database && Databases.ApplicationOf(database) == application
-                && (selection.Database ?? Databases.NumberOf(database)) == Databases.NumberOf(database)
-                && Databases.NameOf(key).StartsWith(selection.Prefix),
+            IsChosen = key => IsSelected(key, selection) && Scope.OfKey(key) == scope,
         };
         for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;) overdue.Take(kind, backup);
         return overdue;
     }
 
-    private IEnumerable<Application> ReadApplications(int[] copies)
-    {
-        int[] ofAccess = new int[Slot.Count];
-        ofAccess[AccessSlot] = copies[AccessSlot];
-        return LoadSlots(Open(), ofAccess, ScratchSpace.Temporary)
+    private IEnumerable<Application> ReadApplications(int[] copies) =>
+        LoadSlots(Open(), Only(copies, static slot => slot == AccessSlot), ScratchSpace.Temporary)
             .SelectMany(static one => ApplicationsIn(new SlotKeys(one.Store, one.Slot, default)));
-    }
 
     /// <summary>Returns the id that an application had. One that was removed and added again has another id now.</summary>
-    private int FindApplication(string name, int[] copies) => ReadApplications(copies).FirstOrDefault(one => one.Name == name)?.Id
-        ?? throw new TransferException(
-            $"the backup has no application {name}. To move other keys into it, use gache export --no-apps | gache import - --app {name}");
+    private int FindApplication(string name, int[] copies)
+    {
+        Application[] all = [.. ReadApplications(copies)];
+        string others = string.Join(", ", all.Take(MaxNamedApplications).Select(static one => one.Name));
+        return Array.Find(all, one => one.Name == name)?.Id ?? throw new TransferException(
+            $"the backup has no application {name}. Add --no-apps to import its ordinary keys"
+            + (all is [] ? "" : $", or choose one with --from-app: {others}{(all.Length > MaxNamedApplications ? ", …" : "")}"));
+    }
 
     /// <summary>Returns an application with selected keys, or null. The records alone do not tell, because a flush leaves them.</summary>
-    private string? FindApplicationWithKeys(KeySelection selection, int[] copies, int[] ofApplications)
+    private string? FindApplicationWithKeys(KeySelection selection, int[] copies, Dictionary<Scope, SlotSet> slots)
     {
-        if (!ofApplications.AsSpan().ContainsAnyExcept(0)) return null;
+        SlotSet[] ofApplications = [.. slots.Where(static one => one.Key.IsApplication).Select(static one => one.Value)];
+        if (ofApplications is []) return null;
         Application[] all = [.. ReadApplications(copies).Where(static one => !one.IsRemoved)];
         BackupReader backup = Open();
         var begun = new Moment(0, (ulong)backup.Begun.ToUnixTimeMilliseconds());
-        foreach ((KeyValueStore store, int slot) in LoadSlots(backup, ofApplications, ScratchSpace.Temporary))
+        int[] wanted = Only(copies, slot => Array.Exists(ofApplications, one => one.Contains(slot)));
+        foreach ((KeyValueStore store, int slot) in LoadSlots(backup, wanted, ScratchSpace.Temporary))
         {
             var keys = new SlotKeys(store, slot, begun);
-            if (Array.Find(all, one => keys.Read(selection, one.Id).Any()) is { } found) return found.Name;
+            if (Array.Find(all, one => keys.Read(selection, Scope.Of(one.Id)).Any()) is { } found) return found.Name;
         }
 
         return null;
@@ -161,21 +172,24 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
 
     private IEnumerable<SourceKey> ReadSlots(KeySelection selection, Action<string> onLeftOut)
     {
-        (int[] copies, int[] ofApplications) = CountCopies(selection);
+        (int[] copies, Dictionary<Scope, SlotSet> slots) = Survey(selection);
         bool isUndecided = selection is { Application: null, OmitsApplications: false };
-        if (isUndecided && FindApplicationWithKeys(selection, copies, ofApplications) is { } leftOut) onLeftOut(leftOut);
-        int application = selection.Application is { } name ? FindApplication(name, copies) : 0;
-        checkAge(CountOverdue(selection, application));
+        if (isUndecided && FindApplicationWithKeys(selection, copies, slots) is { } leftOut) onLeftOut(leftOut);
+        Scope scope = selection.Application is { } name ? Scope.Of(FindApplication(name, copies)) : Scope.Ordinary;
+        checkAge(CountOverdue(selection, scope));
+        SlotSet wanted = slots.GetValueOrDefault(scope) ?? new SlotSet();
+        wanted.Add(FunctionsSlot);
+        wanted.Add(IndexesSlot);
         BackupReader backup = Open();
         var age = new BackupAge(backup.Begun, clock.GetUtcNow(), countsDowntime);
         var now = new Moment(0, (ulong)age.Now.ToUnixTimeMilliseconds());
-        foreach ((KeyValueStore store, int slot) in LoadSlots(backup, copies, ScratchSpace.Temporary, age))
+        foreach ((KeyValueStore store, int slot) in LoadSlots(backup, Only(copies, wanted.Contains), ScratchSpace.Temporary, age))
         {
             var keys = new SlotKeys(store, slot, now);
-            if (slot == FunctionsSlot && application == 0) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
+            if (slot == FunctionsSlot && !scope.IsApplication) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
             if (slot == IndexesSlot)
                 Indexes = StoredCatalog.Empty.UpdatedTo(keys.Context.Stored.Find(ReservedKeys.IndexCatalog.ToArray()).Value).Catalog;
-            foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection, application))
+            foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection, scope))
                 yield return RdbItems.ToKey(key) with { IsExpiryAssumed = countsDowntime is not true && expiry != ExpiryKind.AtDate };
         }
     }

@@ -23,6 +23,9 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     /// <summary>The warning for a source with functions.</summary>
     public const string NoFunctionsWithApp = "the source's functions are not imported, because applications have none";
 
+    private const string ApplicationNeedsBackup =
+        "this file is not a gache backup, so it has no applications. Remove --from-app; --app names the target";
+
     private const string Name = "the RDB file";
 
     /// <summary><c>redis-cli --rdb -</c> leaves the server's mark of so many hexadecimal digits behind the end.</summary>
@@ -35,6 +38,9 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
 
     /// <inheritdoc cref="BackupAge.CountsDowntime"/>
     public bool? CountsDowntime { get; init; }
+
+    /// <summary>True if the user has named an application of the source, which only a backup has.</summary>
+    public bool NeedsBackup { get; init; }
 
     /// <summary>Asks before the expired keys of a backup are left out, and throws on a no. Null to ask nobody.</summary>
     public Action? Confirm { get; init; }
@@ -64,6 +70,7 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
             IsBackup = BackupReader.Recognizes(start.Head);
             if (IsBackup) return ReadBackup(file.CanSeek ? null : Spool(start.Whole), selection);
             if (CountsDowntime is true) throw new TransferException(DowntimeNeedsBackup, ToolExitCode.Usage);
+            if (NeedsBackup) throw new TransferException(ApplicationNeedsBackup, ToolExitCode.Usage);
             if (MayBeEmpty && start.Head is [] && input.Manifest is null) return [];
             if (HasUsers(start.Head))
                 throw new TransferException("this is an ACL file, which has no keys: write gache import --users FILE", ToolExitCode.Usage);

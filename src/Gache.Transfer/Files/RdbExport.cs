@@ -1,7 +1,5 @@
-using System.IO.Hashing;
 using Gache.Primitives.Files;
 using Gache.Rdb;
-using Gache.Store;
 using Gache.Transfer.Model;
 
 namespace Gache.Transfer.Files;
@@ -14,7 +12,7 @@ internal static class RdbExport
     {
         var writer = new RdbWriter(write, NamelessFile.CreateStream);
         long now = clock.GetUtcNow().ToUnixTimeMilliseconds();
-        foreach (SourceKey key in Distinct(keys))
+        foreach (SourceKey key in keys)
         {
             try
             {
@@ -30,18 +28,6 @@ internal static class RdbExport
         }
 
         writer.Finish();
-    }
-
-    /// <summary>No server starts on a file that has a key twice. After a failover gache's scan may repeat its present slot.</summary>
-    private static IEnumerable<SourceKey> Distinct(IEnumerable<SourceKey> keys)
-    {
-        (int lastSlot, HashSet<UInt128> seen) = (-1, []);
-        foreach (SourceKey key in keys)
-        {
-            int slot = Databases.SlotOf(key.Database, key.Name);
-            if (slot != lastSlot) (lastSlot, seen) = (slot, []);
-            if (seen.Add(XxHash128.HashToUInt128(key.Name, key.Database))) yield return key;
-        }
     }
 
     private static string? WarningOf(RdbLoss? loss) => loss switch

@@ -33,12 +33,12 @@ internal sealed class SlotKeys
 
     /// <summary>Returns the chosen keys. Read the items of each before the next.</summary>
     /// <param name="selection">The keys.</param>
-    /// <param name="application">The id of their application in the store, or 0.</param>
-    public IEnumerable<(RdbKey Key, ExpiryKind Expiry)> Read(KeySelection selection, int application = 0)
+    /// <param name="scope">Their owner.</param>
+    public IEnumerable<(RdbKey Key, ExpiryKind Expiry)> Read(KeySelection selection, Scope scope)
     {
         for (int number = 0; number < Databases.Count; number++)
         {
-            int database = Databases.Of(application, number);
+            int database = scope.DatabaseOf(number);
             if ((selection.Database ?? number) != number || store.KeyCountOf(slot, database) == 0) continue;
             Context.Keys = Context.Keys.In(database);
             foreach (byte[] name in NamesIn(database, selection.Prefix))

@@ -127,7 +127,7 @@ internal sealed class ChangeWriter(
     {
         foreach (CommandKey key in keys)
         {
-            if (TargetLimits.FaultOfName(key.Database, key.Name) is { } fault)
+            if (limits.FaultOfName(key.Database, key.Name) is { } fault)
                 return keys.Count == 1 ? fault : $"{command.Name} has used {LostKey.Of(key.Database, key.Name).Describe()}: {fault}";
         }
 
@@ -158,7 +158,7 @@ internal sealed class ChangeWriter(
         foreach (TargetShard shard in from)
             shard.Note.Lost.Forget(key => primary.Slots.Contains(key.Slot) && (keys.Database ?? key.Database) == key.Database);
 
-        if (keys.Database >= Databases.Count) return;
+        if (keys.Database is { } database && target.NumberOf(database) >= Databases.Count) return;
         foreach (KeyPage page in new KeyScanner(target).Scan(keys))
         {
             foreach (byte[] name in page.Names.Where(one => primary.Slots.Contains(Slot.Of(one))))
@@ -177,7 +177,7 @@ internal sealed class ChangeWriter(
     private TargetShard ShardOf(SourcePrimary primary, int database, byte[] name)
     {
         if (!primary.Slots.Contains(Slot.Of(name))) throw new TransferException(SlotsMoved);
-        int slot = Databases.SlotOf(database is >= 0 and < Databases.Count ? database : 0, name);
+        int slot = Databases.SlotOf(target.StoredDatabaseOf(database), name);
         return shards.Find(shard => shard.Slots.Contains(slot))!;
     }
 }

@@ -36,6 +36,7 @@ internal sealed class FollowRun : IDisposable
     private readonly ChangeWriter writer;
     private readonly IndexCopier indexes;
     private readonly int slotChanges;
+    private readonly string finish; // the command that ends this import
     private long losses;
     private long polledAt;
     private long statusAt;
@@ -47,11 +48,11 @@ internal sealed class FollowRun : IDisposable
         RespEndpoint from, RespSession source, RespSession target, KeySelection selection, TargetLimits limits, bool mayRemove,
         TransferReport report, TimeProvider clock)
     {
-        this.limits = limits;
+        (this.limits, finish) = (limits, $"gache import --finish{(target.Application is { } name ? $" --app {name}" : "")}");
         (this.source, this.selection, this.report, this.clock, slotChanges) = (source, selection, report, clock, source.SlotChanges);
         var start = new ImportStart(source, target, selection, report);
         primaries = start.FindPrimaries(from, clock);
-        shards = start.TakeOver(primaries, mayRemove);
+        shards = start.TakeOver(primaries, mayRemove, limits);
         foreach (SourcePrimary primary in primaries) primary.InheritSamples(shards[0].Note.Samples);
         writer = new ChangeWriter(target, shards, selection, limits, report, KeepAlive);
         indexes = new IndexCopier(source, target, selection, TransferMode.Copy, report) { Overwrites = true, RemovesOthers = true };
@@ -135,12 +136,12 @@ internal sealed class FollowRun : IDisposable
     {
         writer.Commit();
         shards[0].Commit(); // fails if this process no longer owns the import
-        foreach (string problem in indexes.Copy(texts)) report.Warn($"{problem.TrimEnd('.')}. gache import --finish will retry it");
+        foreach (string problem in indexes.Copy(texts)) report.Warn($"{problem.TrimEnd('.')}. {finish} will retry it");
     }
 
     private void NameLoss(LostKey key, string reason)
     {
-        if (++losses <= MaxNamedLosses) report.Warn($"{key.Describe()} is skipped: {reason}. gache import --finish will retry this key");
+        if (++losses <= MaxNamedLosses) report.Warn($"{key.Describe()} is skipped: {reason}. {finish} will retry this key");
         else if (losses == MaxNamedLosses + 1) report.Warn("further skipped keys are not listed");
     }
 
@@ -162,7 +163,7 @@ internal sealed class FollowRun : IDisposable
         shards[0].Commit();
         bool isClose = primaries.TrueForAll(static primary => primary.HasReached(primary.Head));
         if (isClose && !hasCaughtUp)
-            report.Tell("gache has caught up. To switch over, stop all writes to the source, and run gache import --finish");
+            report.Tell($"gache has caught up. To switch over, stop all writes to the source, and run {finish}");
         hasCaughtUp |= isClose;
         _ = PollSource();
         shards[0].Note.Samples = [.. primaries.SelectMany(one => one.ChooseSamples(1 + (MaxStoredSamples / primaries.Count)))];

@@ -14,13 +14,14 @@ namespace Gache.Transfer.Follow;
 /// <param name="tell">Gets a line of progress.</param>
 internal sealed class ImportEnd(RespSession target, ImportedKeys? chosen, TimeProvider clock, Action<string> tell)
 {
-    private const string NoImport = "no import is in progress";
-
     /// <summary>The following process commits every second. It counts as gone after this many polls without that: at least 20 s.</summary>
     private const int MaxIdlePolls = 400;
 
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan SilentRelease = TimeSpan.FromSeconds(1);
+
+    private string NoImport =>
+        $"no import is in progress{(target.HidesApplications ? " outside the applications. For an application, add --app NAME" : "")}";
 
     /// <summary>Waits until gache has all changes, and ends the import. Returns a sentence for the user.</summary>
     public string Finish()
@@ -76,7 +77,7 @@ internal sealed class ImportEnd(RespSession target, ImportedKeys? chosen, TimePr
     private void ReleaseDates(string progress)
     {
         (long began, bool hasTold) = (clock.GetTimestamp(), false);
-        for ((long slot, byte[] after) = (0, []); slot < Slot.Count;)
+        for ((long slot, byte[] after) = (target.Slots.Slots.First(), []); slot < Slot.Count;)
         {
             RespValue reply = target.Run(new RespCommand(null, "IMPORT", "RELEASE", slot, after));
             if (reply.Items is not [var nextSlot, var lastKey])

@@ -40,7 +40,8 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
     /// <summary>Takes all shards over. Their notes then have the positions from which the import can go on.</summary>
     /// <param name="primaries">The primaries.</param>
     /// <param name="mayRemove">True if a new import may remove the keys that gache has.</param>
-    public List<TargetShard> TakeOver(List<SourcePrimary> primaries, bool mayRemove)
+    /// <param name="limits">The limits of gache.</param>
+    public List<TargetShard> TakeOver(List<SourcePrimary> primaries, bool mayRemove, TargetLimits limits)
     {
         List<TargetShard> shards = FindShards();
         string keys = ImportNote.DigestOf($"{selection.Database} {Convert.ToHexString(selection.Prefix)}");
@@ -56,7 +57,7 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
         foreach (SourcePrimary primary in primaries) primary.CopiedKeys = hasKeys ? 0 : null;
         foreach (TargetShard shard in shards)
         {
-            shard.TakeOver(owner, new ImportNote(source.Name, keys, layout));
+            shard.TakeOver(owner, new ImportNote(source.Name, keys, layout), limits);
 
             // Only now has the last owner stopped.
             ImportNote? earlier = resumes ? ImportNote.Parse(shard.State.Note) : null;
@@ -78,7 +79,7 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
     /// <summary>Returns the shards with the state of this import. An import that has begun without naming its keys stays so.</summary>
     private List<TargetShard> FindShards()
     {
-        var own = new ImportedKeys(selection.Database, selection.Prefix);
+        ImportedKeys own = TargetShard.KeysOf(target, selection);
         List<List<TargetShard>> imports = TargetShard.FindImports(target, out bool knowsNames);
         if (imports.Find(one => one[0].Keys?.Overlaps(own) is not false) is { } shards)
         {

@@ -73,7 +73,7 @@ internal sealed class LostKeyCopier(RespSession source, TargetLimits limits, Tim
             foreach (byte[] name in pages.Current.Names)
             {
                 if (name.Length <= StoreLimits.MaxKeyBytes || !keys.Remove(LostKey.Of(database, name), out TargetShard? shard)) continue;
-                if (TargetLimits.FaultOfName(database, name) is { } fault)
+                if (limits.FaultOfName(database, name) is { } fault)
                     problems.Add($"{LostKey.Of(database, name).Describe()}: {fault}");
                 else Copy(shard, database, [name]);
                 shard.Commit();

@@ -58,12 +58,12 @@ internal sealed class LostKeys
     public void Forget(Func<LostKey, bool> isGone) => reasons = reasons.RemoveRange(All.Where(isGone));
 
     /// <summary>Notes what the next command does to the lost keys, and adds the commands that gache must run for it to a list.</summary>
-    public void Filter(SourceCommand command, List<SourceCommand> passed)
+    public void Filter(SourceCommand command, TargetLimits limits, List<SourceCommand> passed)
     {
         if (command.IsRemoval)
         {
             if (!command.IsCopy) NoteRemoval(command);
-            if (TargetLimits.FaultOfName(command.Database, command.Arguments[1]) is null) passed.Add(command);
+            if (limits.FaultOfName(command.Database, command.Arguments[1]) is null) passed.Add(command);
         }
         else if (reasons.IsEmpty || command.IsCopy || command.MayBeExpiry || !UsesLostKey(command))
         {
@@ -71,13 +71,14 @@ internal sealed class LostKeys
         }
         else if (command.ReplacesKey)
         {
-            Filter(SourceCommand.Removal(command.Database, command.Arguments[1]), passed);
+            Filter(SourceCommand.Removal(command.Database, command.Arguments[1]), limits, passed);
             passed.Add(command.WithoutConditions());
         }
         else
         {
             foreach (SourceCommand removal in command.GiveUp($"{command.Name} computed this key from another skipped key"))
-                if (removal.LossReason is null || ReasonOf(removal.Database, removal.Arguments[1]) is null) Filter(removal, passed);
+                if (removal.LossReason is null || ReasonOf(removal.Database, removal.Arguments[1]) is null)
+                    Filter(removal, limits, passed);
         }
     }
 

@@ -97,6 +97,10 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
             ("RESTORE", >= 4) when NumberAt(2) > 0 && Find(4, "ABSTTL") < 0 =>
                 [With(Name, [all[1], DateOf(2, isSeconds: false), .. all[3..], "ABSTTL"u8.ToArray()])],
 
+            // Without its own number, the database may be another one in gache.
+            ("COPY", > 4) when Find(3, "DB") is > 0 and int at && NumberAt(at + 1) == Database =>
+                [With(Name, [.. all[1..at], .. all[(at + 2)..]])],
+
             // The source has made the threshold exact. Only a replica accepts the limit beside it.
             ("XADD" or "XTRIM", _) when FindTrimLimit() is > 0 and int limit => [With(Name, [.. all[1..limit], .. all[(limit + 2)..]])],
             _ => [this],

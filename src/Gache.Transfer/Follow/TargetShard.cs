@@ -27,6 +27,7 @@ internal sealed class TargetShard
     private readonly RespSession session;
     private readonly int slot;
     private readonly List<SourceCommand> batch = [];
+    private TargetLimits limits = TargetLimits.Highest;
     private long batchBytes;
 
     private TargetShard(RespSession session, int slot, ImportedKeys? keys)
@@ -34,14 +35,14 @@ internal sealed class TargetShard
         (this.session, this.slot, Keys) = (session, slot, keys);
         (State, string served) = Ask("STATE");
         Slots = SlotSet.TryParse(served, out SlotSet slots) && slots.Contains(slot)
-            ? slots
+            ? slots.Except(session.Slots.Complement())
             : throw new TransferException($"{session.Name} does not report the slots of its shards");
     }
 
     /// <summary>The keys of the import; null if it has not named them, and so holds all keys.</summary>
     public ImportedKeys? Keys { get; }
 
-    /// <summary>The slots that the shard served when it was found.</summary>
+    /// <summary>The slots that the shard served when it was found, without those that can have none of the login's keys.</summary>
     public SlotSet Slots { get; }
 
     /// <summary>The state after the last call.</summary>
@@ -63,7 +64,7 @@ internal sealed class TargetShard
     public static List<TargetShard> FindAll(RespSession session, ImportedKeys? keys)
     {
         List<TargetShard> shards = [];
-        for (SlotSet left = SlotSet.All; left.Count > 0; left = left.Except(shards[^1].Slots))
+        for (SlotSet left = session.Slots; left.Count > 0; left = left.Except(shards[^1].Slots))
             shards.Add(new TargetShard(session, left.Slots.First(), keys));
 
         return shards;
@@ -80,16 +81,22 @@ internal sealed class TargetShard
             throw new TransferException($"{session.Name} refuses: {error}");
         knowsNames = lists.TrueForAll(static list => list.Error is null);
         IEnumerable<string> names = lists.SelectMany(static list => list.Items).Select(static name => name.Text).Distinct();
-        List<List<TargetShard>> imports = [.. names.Select(ImportedKeys.Parse).OfType<ImportedKeys>().Select(one => FindAll(session, one))];
+        IEnumerable<ImportedKeys> named = names.Select(name => ImportedKeys.Parse(session.Scope, name)).OfType<ImportedKeys>();
+        List<List<TargetShard>> imports = [.. named.Select(one => FindAll(session, one))];
         return [.. imports.Append(unnamed).Where(static shards => shards.Exists(static shard => shard.State.Exists))];
     }
+
+    /// <summary>Returns the keys that an import of a selection writes in gache.</summary>
+    public static ImportedKeys KeysOf(RespSession session, KeySelection selection) =>
+        new(session.Scope, selection.Database is { } database ? session.NumberOf(database) : null, selection.Prefix);
 
     /// <summary>Returns a digest that changes when slots move.</summary>
     public static string LayoutOf(List<TargetShard> shards) =>
         ImportNote.DigestOf(string.Join(' ', shards.Select(static one => one.Slots)));
 
     /// <summary>Makes this process the only one that may apply changes. Fails if the owner has changed since the last call.</summary>
-    public void TakeOver(string owner, ImportNote note) => (State, Note) = (Ask("BEGIN", owner, State.Owner).State, note);
+    public void TakeOver(string owner, ImportNote note, TargetLimits ofTarget) =>
+        (State, Note, limits) = (Ask("BEGIN", owner, State.Owner).State, note, ofTarget);
 
     /// <summary>Adds a command to the next batch.</summary>
     public void Add(SourceCommand command)
@@ -128,14 +135,14 @@ internal sealed class TargetShard
         List<int> origins = [];
         for (int i = 0; i < batch.Count; i++)
         {
-            Note.Lost.Filter(batch[i], passed);
+            Note.Lost.Filter(batch[i], limits, passed);
             while (origins.Count < passed.Count) origins.Add(i);
         }
 
         List<RespArgument> arguments = [State.Owner, State.Batch + 1, Note.Encode()];
         foreach (SourceCommand command in passed)
         {
-            arguments.AddRange(command.Database, command.Arguments.Length);
+            arguments.AddRange(session.NumberOf(command.Database), command.Arguments.Length);
             foreach (byte[] argument in command.Arguments) arguments.Add(argument);
         }
 

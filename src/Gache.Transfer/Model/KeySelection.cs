@@ -5,7 +5,7 @@ namespace Gache.Transfer.Model;
 /// <param name="Database">Their database; null for all.</param>
 internal sealed record KeySelection(byte[] Prefix, int? Database)
 {
-    /// <summary>The application that has them in gache and in its backups; null for none.</summary>
+    /// <summary>The application that has them in a backup; null for none. A server's is that of its session.</summary>
     public string? Application { get; init; }
 
     /// <summary>True if the user wants none of the keys that applications have in the source.</summary>

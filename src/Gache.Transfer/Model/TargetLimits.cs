@@ -19,13 +19,17 @@ internal sealed class TargetLimits(long maxValueBytes)
     /// <summary>False if a shard has a feature level at which some strings become a hash or a list.</summary>
     public bool HasOpaqueStrings { get; init; } = true;
 
+    /// <summary>The database that takes all keys (<c>--to-db</c>); null if each key keeps its own.</summary>
+    public int? Database { get; init; }
+
     /// <summary>Returns the key with items that throw a <see cref="BadKeyException"/> where the key breaks a limit.</summary>
     public SourceKey Check(SourceKey key) => key with { Items = CheckedItems(key) };
 
     /// <summary>Returns why gache can have no key with this name, or null.</summary>
-    public static string? FaultOfName(int database, byte[] name) => database switch
+    public string? FaultOfName(int database, byte[] name) => (Database ?? database) switch
     {
-        < 0 or >= Databases.Count => $"gache has only the databases 0 to {Databases.Count - 1}",
+        < 0 or >= Databases.Count =>
+            $"gache has only the databases 0 to {Databases.Count - 1}. To import this one, use --db {database} --to-db N",
         _ when name.Length > StoreLimits.MaxLongNameBytes =>
             $"the key has {name.Length} bytes, but gache accepts at most {StoreLimits.MaxLongNameBytes}",
         0 when ReservedKeys.IsReserved(name) => "this prefix is reserved for gache's own data",

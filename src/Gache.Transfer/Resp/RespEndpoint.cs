@@ -23,6 +23,9 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
     /// <summary>The application of gache as which an administrator goes on after the login; null for none.</summary>
     public string? Application { get; init; }
 
+    /// <summary>The database that stands for the one of each command (<c>--to-db</c>); null if each command has its own.</summary>
+    public int? Database { get; init; }
+
     /// <summary>Speaks TLS on a connection to a host; null for clear text.</summary>
     public Func<Stream, string, CancellationToken, Task<Stream>>? Secure { get; init; }
 
@@ -76,12 +79,19 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
         }
     }
 
-    private RespLink Borrow(RespLink link, string application) => link.Ask("CLIENT", "APPLICATION", application).Error switch
+    /// <summary>Returns the value of a line of <c>INFO</c>, given its name with the colon; null if there is no such line.</summary>
+    public static string? FieldOf(string info, string name) => info.Split(name) is [_, var rest, ..] ? rest.Split('\r', '\n')[0] : null;
+
+    /// <summary>A login of the application itself is there already.</summary>
+    private RespLink Borrow(RespLink link, string application)
     {
-        null => link,
-        var error when RespErrors.IsTransient(error) => throw new IOException(error),
-        var error => throw new TransferException($"{Name} refuses --app {application}: {error}"),
-    };
+        string? own = FieldOf(link.Ask("INFO", "server").Text, "gache_application:");
+        if (own == application) return link;
+        string? error = own is null ? link.Ask("CLIENT", "APPLICATION", application).Error : $"this login belongs to the application {own}";
+        if (error is null) return link;
+        if (RespErrors.IsTransient(error)) throw new IOException(error);
+        throw new TransferException($"{Name} refuses to act as the application {application}: {error}");
+    }
 
     private async Task<Stream> ConnectAsync(HostPort address)
     {

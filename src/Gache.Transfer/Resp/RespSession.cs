@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Collections.Concurrent;
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Gache.Transfer.Model;
@@ -52,6 +53,15 @@ internal sealed class RespSession : IDisposable
     /// <summary>The names of those applications if the login is an administrator's; else empty. Null for a node of 0.8.0.</summary>
     public string[]? ReachedApplications { get; private set; }
 
+    /// <summary>The name of the application of gache in which the session is; null for none.</summary>
+    public string? Application { get; private set; }
+
+    /// <summary>The owner of the session's keys. A node of 0.8.0 does not tell it, and then it is that of the ordinary users.</summary>
+    public Scope Scope { get; private set; } = Scope.Ordinary;
+
+    /// <summary>The slots in which gache may store the session's keys.</summary>
+    public SlotSet Slots => Scope.Slot is { } only ? SlotSet.Of(only, only) : SlotSet.All;
+
     /// <summary>The mode that the server has named.</summary>
     public ServerMode Mode { get; private set; }
 
@@ -85,8 +95,18 @@ internal sealed class RespSession : IDisposable
     }
 
     /// <summary>Returns another session with this server. It connects at its first command.</summary>
-    public RespSession Duplicate() =>
-        new(endpoint, clock) { IsGache = IsGache, FeatureLevel = FeatureLevel, Mode = Mode, owners = owners, current = current };
+    public RespSession Duplicate() => new(endpoint, clock)
+    {
+        IsGache = IsGache, FeatureLevel = FeatureLevel, Application = Application, Scope = Scope, Mode = Mode,
+        owners = owners, current = current,
+    };
+
+    /// <summary>Returns the number that a command's database has in the server.</summary>
+    public int NumberOf(int database) => endpoint.Database ?? database;
+
+    /// <summary>Returns a command's database as a store of gache knows it. One that gache lacks counts as the first.</summary>
+    /// <remarks>The prefix of that database counts for the slot and for the size of each key.</remarks>
+    public int StoredDatabaseOf(int database) => Scope.DatabaseOf(NumberOf(database) is >= 0 and < Databases.Count and var own ? own : 0);
 
     /// <summary>Returns one slot of each shard of a Redis Cluster. Other servers count as one shard.</summary>
     public int[] FindShards()
@@ -167,7 +187,7 @@ internal sealed class RespSession : IDisposable
     /// <summary>Returns what to do about a fatal error. A quota and a full node give the same error.</summary>
     private string AdviceOn(HostPort address, string error)
     {
-        if (endpoint.Application is not { } name || RespErrors.CodeOf(error) != "OOM") return "Fix the cause";
+        if (Application is not { } name || RespErrors.CodeOf(error) != "OOM") return "Fix the cause";
         string limit = "";
         try
         {
@@ -189,12 +209,14 @@ internal sealed class RespSession : IDisposable
         {
             RespLink link = LinkTo(address);
             string about = link.Ask("INFO", "server").Text;
-            string? version = FieldOf(about, "gache_version:");
+            string? version = FieldOf("gache_version:");
             if (OldestRelease.Compare(version) < 0) throw new TransferException(OldestRelease.Refuse(Name));
             IsGache = version is not null;
-            FeatureLevel = uint.TryParse(FieldOf(about, "gache_feature_level:"), CultureInfo.InvariantCulture, out uint level) ? level : 0;
+            FeatureLevel = uint.TryParse(FieldOf("gache_feature_level:"), CultureInfo.InvariantCulture, out uint level) ? level : 0;
             HidesApplications = about.Contains("gache_applications:", StringComparison.Ordinal);
-            ReachedApplications = FieldOf(about, "gache_application_names:")?.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            ReachedApplications = FieldOf("gache_application_names:")?.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            Application = FieldOf("gache_application:") ?? endpoint.Application;
+            if (int.TryParse(FieldOf("gache_application_id:"), CultureInfo.InvariantCulture, out int id)) Scope = Scope.Of(id);
 
             // A user may lack the right to INFO, but not that to HELLO.
             if (!about.Contains("_mode:", StringComparison.Ordinal)) about = $"_mode:{link.Ask("HELLO", 2)["mode"].Text}";
@@ -210,6 +232,8 @@ internal sealed class RespSession : IDisposable
             if (slots.Items.Length > 0) (owners, Mode) = (OwnersOf(slots, address), ServerMode.Cluster);
             else if (slots.Error?.Contains("cluster support disabled", StringComparison.Ordinal) is true) Mode = ServerMode.Single;
             return true;
+
+            string? FieldOf(string name) => RespEndpoint.FieldOf(about, name);
         }
         catch (IOException failure)
         {
@@ -217,8 +241,6 @@ internal sealed class RespSession : IDisposable
             return false;
         }
     }
-
-    private static string? FieldOf(string info, string name) => info.Split(name) is [_, var rest, ..] ? rest.Split('\r', '\n')[0] : null;
 
     private RespLink LinkTo(HostPort address)
     {
@@ -242,7 +264,7 @@ internal sealed class RespSession : IDisposable
             while (answered < commands.Count)
             {
                 // SELECT is not pipelined: the commands behind a refused one would run in the wrong database.
-                int database = commands[answered].Database;
+                int database = NumberOf(commands[answered].Database);
                 if (link.Database != database && link.Ask("SELECT", database) is { Error: { } error } refusal)
                 {
                     Settle(address, commands[answered++], RespErrors.IsTransient(error) ? refusal : NoDatabase(database, error), open);
@@ -275,7 +297,7 @@ internal sealed class RespSession : IDisposable
 
     private void SendOfDatabase(RespLink link, IReadOnlyList<RespCommand> commands, ref int sent)
     {
-        while (sent < commands.Count && commands[sent].Database == link.Database)
+        while (sent < commands.Count && NumberOf(commands[sent].Database) == link.Database)
         {
             if (asked.ContainsKey(commands[sent])) link.Write("ASKING");
             link.Write(commands[sent++].Arguments);

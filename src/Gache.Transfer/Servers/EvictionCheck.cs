@@ -54,10 +54,9 @@ internal sealed class EvictionCheck
     }
 
     /// <summary>Looks for the keys, after the last write.</summary>
-    /// <param name="application">The application that has the keys, or null.</param>
     /// <param name="report">Gets the doubt.</param>
     /// <exception cref="TransferException">The server has evicted some.</exception>
-    public void Finish(string? application, TransferReport report)
+    public void Finish(TransferReport report)
     {
         if (sample.Count == 0) return;
         Task.Delay(SettleTime, clock).Wait();
@@ -65,8 +64,9 @@ internal sealed class EvictionCheck
         long lost = CountLost();
         if (lost == 0) return;
         string share = stride == 1 ? $"{lost} of the {noted} keys" : $"{lost} of {sample.Count} sampled keys";
-        string advice = application is not null ? $"Raise the quota with gache app set {application} --memory SIZE, or --max-memory"
-            : target.IsGache ? "Raise --max-memory, or the quota of the application"
+        string advice = target.Application is { } application
+                ? $"Raise the quota with gache app set {application} --memory SIZE, or --max-memory"
+            : target.IsGache ? "Raise --max-memory"
             : "Raise its maxmemory";
         report.Doubt($"{target.Name} has already evicted {share}, because its memory is too small. {advice}, and run the command again");
     }

@@ -161,7 +161,8 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
 
     private void WritePart(KeyPart part)
     {
-        if (part.Index == 0) (draft, skippedItems) = (new KeyDraft(part.Key, $"{runId}-{++drafts}"), null);
+        if (part.Index == 0)
+            (draft, skippedItems) = (new KeyDraft(part.Key, $"{runId}-{++drafts}", session.StoredDatabaseOf(part.Key.Database)), null);
         skippedItems?.AddRange(part.Items);
         if (part.IsLast && skippedItems is not null) CountExisting([(part.Key with { Items = skippedItems }, false)]);
         if (draft is null) return; // an earlier part was skipped or refused

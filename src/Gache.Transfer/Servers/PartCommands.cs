@@ -183,20 +183,20 @@ internal static class PartCommands
 /// <summary>The two temporary keys under which a large key is built.</summary>
 /// <param name="Key">The large key.</param>
 /// <param name="Owner">Tells this attempt from all others.</param>
-internal sealed record KeyDraft(SourceKey Key, string Owner)
+/// <param name="StoredDatabase">The key's <see cref="RespSession.StoredDatabaseOf"/>.</param>
+internal sealed record KeyDraft(SourceKey Key, string Owner, int StoredDatabase)
 {
     private const int SuffixBytes = 32;
 
     /// <summary>The key that holds the items so far.</summary>
-    public byte[] Name { get; } = Beside(Key, ".gache-draft-"u8);
+    public byte[] Name { get; } = Beside(StoredDatabase, Key, ".gache-draft-"u8);
 
     /// <summary>The key that holds the owner and the number of written parts.</summary>
-    public byte[] ProgressName { get; } = Beside(Key, ".gache-parts-"u8);
+    public byte[] ProgressName { get; } = Beside(StoredDatabase, Key, ".gache-parts-"u8);
 
     /// <summary>Returns a name in the key's slot. It begins as the key does, so the user's rights cover it.</summary>
-    private static byte[] Beside(SourceKey key, ReadOnlySpan<byte> mark)
+    private static byte[] Beside(int database, SourceKey key, ReadOnlySpan<byte> mark)
     {
-        int database = key.Database < Databases.Count ? key.Database : 0;
         ReadOnlySpan<byte> start = key.Name.AsSpan(0, Math.Min(key.Name.Length, Databases.MaxNameBytes(database) - SuffixBytes));
         int slot = Databases.SlotOf(database, key.Name);
         for (long number = 0; ; number++) // about 16,384 tries

@@ -9,7 +9,7 @@ using Gache.Transfer.Resp;
 
 namespace Gache.Transfer.Servers;
 
-/// <summary>Tells in a dry run what gache lacks, and what its nodes need, to replace a server.</summary>
+/// <summary>Tells in a dry run what gache lacks, and what its nodes or its application need, to replace a server.</summary>
 /// <param name="source">The server.</param>
 /// <param name="target">gache.</param>
 internal sealed class SourceSurvey(RespSession source, RespSession target)
@@ -23,6 +23,10 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
     private readonly List<string> unseen = [];
     private long storeBytes;
     private long largestValueBytes;
+
+    private long ValueMebibytes => InMebibytes(Math.Min(largestValueBytes, StoreLimits.MaxValueBytes));
+
+    private string MaxValue => $"--max-value {ValueMebibytes}MiB or more, because the largest value has {largestValueBytes} bytes";
 
     /// <summary>Returns why a server will not replicate, or null. The question starts nothing there.</summary>
     public static string? FindReplicationError(RespSession server) =>
@@ -50,7 +54,7 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
     /// <summary>Returns the key with items that are measured when they are read.</summary>
     public SourceKey Measure(SourceKey key)
     {
-        var size = new StoredSize(key);
+        var size = new StoredSize(key, target.StoredDatabaseOf(key.Database));
         storeBytes += size.Bytes;
         long stringBytes = 0;
         return key with { Items = key.Items.Select(Count) };
@@ -72,8 +76,10 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
     public void AddTo(TransferReport report, bool hasLogin)
     {
         report.AddSection("missingCommands", "Commands in use that gache lacks", [.. FindMissingCommands()]);
-        report.AddSection("needs", "The nodes need", [.. FindMemory(), .. FindOptions(hasLogin)]);
-        if (FindUsers() is [_, ..] users) report.AddSection("users", "Users (copy them with gache import --users)", users);
+        if (target.Application is { } name) report.AddSection("needs", "The application needs", [.. FindNeedsOf(name)]);
+        else report.AddSection("needs", "The nodes need", [.. FindMemory(), .. FindOptions(hasLogin)]);
+        if (target.Application is null && FindUsers() is [_, ..] users)
+            report.AddSection("users", "Users (copy them with gache import --users)", users);
         if (FindReplicationError(source) is { } error) unseen.Add($"replication (REPLCONF), so use --mirror instead of --follow: {error}");
         report.AddSection("unseen", "Checks skipped", [.. unseen.Distinct()]);
     }
@@ -105,13 +111,27 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
     private IEnumerable<string> FindMemory()
     {
         long limit = Math.Max(32, InMebibytes(storeBytes * 5 / 4));
-        long value = InMebibytes(Math.Min(largestValueBytes, StoreLimits.MaxValueBytes));
-        long beside = limit >= 4_096 ? 2_048 : value > 4 ? 640 : value > 1 ? 320 : 200;
+        long beside = limit >= 4_096 ? 2_048 : ValueMebibytes > 4 ? 640 : ValueMebibytes > 1 ? 320 : 200;
         long? present = target.Run(new RespCommand(null, "CONFIG", "GET", "maxmemory"))["maxmemory"].ParseNumber();
         yield return $"--max-memory {limit}MiB or more, for about {ByteSize.Describe(storeBytes)} of keys in one shard"
             + (present > 0 ? $"; the node has {ByteSize.Describe(present.Value)}" : "");
         yield return $"{(limit * 5 / 4) + beside} MiB of memory or more for each process";
-        if (value > 1) yield return $"--max-value {value}MiB or more, because the largest value has {largestValueBytes} bytes";
+        if (ValueMebibytes > 1) yield return MaxValue;
+    }
+
+    /// <summary>Gives no option that would change the cluster for other logins, unless a value cannot be stored without it.</summary>
+    private IEnumerable<string> FindNeedsOf(string application)
+    {
+        string set = $"gache app set {application}";
+        long? present = target.Run(new RespCommand(null, "CONFIG", "GET", "maxmemory"))["maxmemory"].ParseNumber();
+        yield return $"{set} --memory {Math.Max(1, InMebibytes(storeBytes * 5 / 4))}MiB or more, "
+            + $"for about {ByteSize.Describe(storeBytes)} of keys"
+            + (present > 0 ? $"; it may use {ByteSize.Describe(present.Value)}" : "");
+        if (FindEviction() is { } eviction) yield return $"{set} {eviction}";
+        if (FindEvents() is { } events) yield return $"{events}, sent with the application's login";
+        if (ValueMebibytes > 1) yield return $"nodes with {MaxValue}";
+        if (source.Mode == ServerMode.Cluster) yield return "clients that are not in cluster mode, because an application sees one server";
+        if (HasSentinels()) yield return "nodes with --sentinel-port, if clients connect through the source's Sentinels";
     }
 
     private IEnumerable<string> FindOptions(bool hasLogin)
@@ -119,20 +139,33 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         if (source.Mode == ServerMode.Cluster) yield return "--redis-mode cluster, because the source is a Redis Cluster";
         else if (source.Mode != ServerMode.Unknown && target.Mode == ServerMode.Cluster) yield return "--redis-mode standalone";
         if (hasLogin) yield return "--requirepass or ACL users, because the source requires a password";
-        var status = new ShardStatus(source, slot: 0); // managed services forbid CONFIG, but not INFO
-        if ((status["maxmemory_policy"] ?? SettingOf("maxmemory-policy")) is { } policy and not "noeviction" && status["maxmemory"] != "0")
-        {
-            yield return policy.StartsWith("volatile-", StringComparison.Ordinal)
-                ? $"--evict volatile-lru, because the source uses the eviction policy {policy}. "
-                    + "As in Redis, only keys with an expiry can be evicted, but these include locks. "
-                    + "To protect locks, list your cache's prefixes or databases too, as in --evict volatile-lru,cache:"
-                : $"--evict with the prefixes or databases of your cache, because the source uses the eviction policy {policy}";
-        }
+        if (FindEviction() is { } eviction) yield return eviction;
+        if (FindEvents() is { } events) yield return events;
+        if (HasSentinels()) yield return "--sentinel-port, if clients connect through the source's Sentinels";
+    }
 
-        if (SettingOf("notify-keyspace-events") is { Length: > 0 } events) yield return $"CONFIG SET notify-keyspace-events {events}";
+    /// <summary>Returns the option for the source's policy, which nodes and applications share; null if it evicts nothing.</summary>
+    private string? FindEviction()
+    {
+        var status = new ShardStatus(source, slot: 0); // managed services forbid CONFIG, but not INFO
+        string? policy = status["maxmemory_policy"] ?? SettingOf("maxmemory-policy");
+        if (policy is null or "noeviction" || status["maxmemory"] == "0") return null;
+        return policy.StartsWith("volatile-", StringComparison.Ordinal)
+            ? $"--evict volatile-lru, because the source uses the eviction policy {policy}. "
+                + "As in Redis, only keys with an expiry can be evicted, but these include locks. "
+                + "To protect locks, list your cache's prefixes or databases too, as in --evict volatile-lru,cache:"
+            : target.Application is not null ? $"--evict allkeys-lru, because the source uses the eviction policy {policy}"
+            : $"--evict with the prefixes or databases of your cache, because the source uses the eviction policy {policy}";
+    }
+
+    private string? FindEvents() =>
+        SettingOf("notify-keyspace-events") is { Length: > 0 } events ? $"CONFIG SET notify-keyspace-events {events}" : null;
+
+    private bool HasSentinels()
+    {
         RespValue sentinels = source.Run(new RespCommand(null, "PUBSUB", "NUMSUB", "__sentinel__:hello"));
         if (sentinels.Error is { } error) unseen.Add($"whether the source has Sentinels (PUBSUB NUMSUB): {error}");
-        if (sentinels.Items is [_, { Number: > 0 }]) yield return "--sentinel-port, if clients connect through the source's Sentinels";
+        return sentinels.Items is [_, { Number: > 0 }];
     }
 
     private string? SettingOf(string name)

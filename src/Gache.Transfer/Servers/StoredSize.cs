@@ -8,7 +8,9 @@ namespace Gache.Transfer.Servers;
 
 /// <summary>Estimates the memory that one key will take in a shard of the latest feature level, while its items pass.</summary>
 /// <remarks>It adds up the size of each form, because only the last item decides which one the key gets.</remarks>
-internal sealed class StoredSize(SourceKey key)
+/// <param name="key">The key.</param>
+/// <param name="storedDatabase">The database that it will have in the store.</param>
+internal sealed class StoredSize(SourceKey key, int storedDatabase)
 {
     private const int HeadBytes = 41;
     private const int StreamHeadBytes = 110;
@@ -25,7 +27,7 @@ internal sealed class StoredSize(SourceKey key)
     /// <summary>The usual length of a stream's id.</summary>
     private const int EntryIdBytes = 9;
 
-    private readonly int keyBytes = key.Name.Length + Databases.PrefixOf(Math.Clamp(key.Database, 0, Databases.Count - 1)).Length;
+    private readonly int keyBytes = key.Name.Length + Databases.PrefixOf(storedDatabase).Length;
     private readonly int headBytes = key.Type == ValueKind.Stream ? StreamHeadBytes : HeadBytes;
     private readonly bool mayBePacked = key.Type is ValueKind.List or ValueKind.Hash;
     private long count;

@@ -19,9 +19,9 @@ public sealed class ApplicationTests
             .SelectMany(row => row.SubcommandNames.DefaultIfEmpty(row.Name)
                 .Where(name => row.Applications.ErrorOf(row, ArgsOf(name), "shop") is not null))
             .Select(name => name.StartsWith("FT.", StringComparison.Ordinal) ? "FT" : name.Split('|')[0] is var parent
-                && parent is "ACL" or "FUNCTION" or "IMPORT" ? parent : name);
+                && parent is "ACL" or "FUNCTION" ? parent : name);
         Assert.Equal(
-            "ACL CONFIG|RESETSTAT FCALL FCALL_RO FT FUNCTION IMPORT MONITOR REPLCONF SCRIPT|FLUSH SCRIPT|KILL SYNC",
+            "ACL CONFIG|RESETSTAT FCALL FCALL_RO FT FUNCTION MONITOR SCRIPT|FLUSH SCRIPT|KILL",
             string.Join(' ', closed.Distinct().Order(StringComparer.Ordinal)));
 
         static byte[] Bytes(string text) => Encoding.ASCII.GetBytes(text);
@@ -51,7 +51,6 @@ public sealed class ApplicationTests
             SCRIPT LOAD return(7) => "
             SCRIPT FLUSH => -NOPERM
             MONITOR => -NOPERM
-            SYNC => -NOPERM
             ACL LIST => -NOPERM
             FCALL f 0 => -NOPERM
             FT._LIST => -NOPERM

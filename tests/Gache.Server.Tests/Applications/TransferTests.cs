@@ -34,7 +34,6 @@ public sealed class TransferTests
         Assert.DoesNotContain("applications", await cluster.TypeAsync($"export {ordinary} --no-apps"), StringComparison.Ordinal);
         Assert.Single(File.ReadLines(ordinary), static line => line.Contains("\"type\"", StringComparison.Ordinal));
         Assert.Contains("no application", await cluster.TypeAsync($"import {file} --app shoe", exitCode: 1), StringComparison.Ordinal);
-        await cluster.TypeAsync("import --from redis://127.0.0.1:1 --follow --app shop", exitCode: 64);
     }
 
     [Theory]

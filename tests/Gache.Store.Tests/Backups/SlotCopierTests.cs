@@ -152,6 +152,23 @@ public sealed class SlotCopierTests : IDisposable
         Assert.Equal(left, loaded.KeyCount);
     }
 
+    /// <summary>The writers change more records between two calls than a page has, and the limit is a tenth of the slot.</summary>
+    [Fact]
+    public async Task A_huge_slot_is_copied_at_one_index_under_many_writes()
+    {
+        const int Keys = 200_000;
+        var random = new Random(1);
+        for (int i = 0; i < Keys; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(50, i));
+        UInt128[] before = ChecksumsOf(store);
+
+        using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store, maxKeptBytes: Keys * 10, between: page =>
+        {
+            for (int i = 0; i < 3_000; i++) store.Set(MoveDriver.Key(random.Next(Keys)), StoreDriver.Value(50, page));
+        }));
+
+        Assert.Equal(before, ChecksumsOf(loaded));
+    }
+
     [Fact]
     public void A_copy_fails_if_one_slot_exceeds_the_limit_again_and_again()
     {

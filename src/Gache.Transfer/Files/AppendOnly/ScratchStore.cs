@@ -54,7 +54,7 @@ internal sealed class ScratchStore : IDisposable
         }
 
         passed.Clear();
-        lost.Filter(command, passed);
+        lost.Filter(command, TargetLimits.Highest, passed);
         string? error = null;
         foreach (SourceCommand one in passed) error ??= Execute(one);
         if (error is null || command.IsRemoval) return;
