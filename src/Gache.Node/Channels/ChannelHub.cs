@@ -166,7 +166,7 @@ internal sealed partial class ChannelHub
                 subscriber.Subscriptions.RemoveAndShrink(topic);
                 queues.Remove(removed);
                 ofSlots.Remove(removed);
-                subscriptionBytes.Return(removed.Bytes);
+                subscriptionBytes.Return(removed.Bytes, Topics.ScopeOf(topic));
                 Count(removed, -1);
             }
 
@@ -256,10 +256,11 @@ internal sealed partial class ChannelHub
             Subscription[] added = [.. topics.Distinct(ByteKeys.Instance).Where(topic => !subscriber.Subscriptions.ContainsKey(topic))
                 .Select(topic => new Subscription(subscriber, topic, start.Places))];
             long bytes = added.Sum(static one => (long)one.Bytes);
-            if (!subscriptionBytes.TryTake(bytes)) return NoMemory;
+            Scope scope = topics is [var first, ..] ? Topics.ScopeOf(first) : Scope.Ordinary; // a client has one
+            if (!subscriptionBytes.TryTake(bytes, scope)) return NoMemory;
             if (!queues.TryAdd(added))
             {
-                subscriptionBytes.Return(bytes);
+                subscriptionBytes.Return(bytes, scope);
                 return TooManyPatterns;
             }
 

@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Node.Channels;
 
@@ -15,6 +16,7 @@ internal sealed class SubscriptionBudget(ByteBudget requests, ByteBudget? spare 
     private const int BytesOfRequestByte = 2;
 
     private readonly ByteBudget own = requests.Part(MemoryBudgets.Subscriptions);
+    private readonly Dictionary<Scope, long> ofApplications = [];
     private long ownBytes;
     private long borrowedBytes;
 
@@ -25,6 +27,23 @@ internal sealed class SubscriptionBudget(ByteBudget requests, ByteBudget? spare 
         else if (spare?.TryTake(bytes) is true) borrowedBytes += bytes;
         else return false;
         return true;
+    }
+
+    /// <summary>Does the same for a scope. An application gets at most half of all, so that others can still subscribe.</summary>
+    public bool TryTake(long bytes, Scope scope)
+    {
+        if (!scope.IsApplication) return TryTake(bytes);
+        long held = ofApplications.GetValueOrDefault(scope) + bytes;
+        if (held > ((own.LimitBytes * BytesOfRequestByte) + (spare?.LimitBytes ?? 0)) / 2 || !TryTake(bytes)) return false;
+        if (held > 0) ofApplications[scope] = held;
+        return true;
+    }
+
+    /// <summary>Gives back bytes that were taken for a scope.</summary>
+    public void Return(long bytes, Scope scope)
+    {
+        if (ofApplications.Remove(scope, out long held) && held > bytes) ofApplications[scope] = held - bytes;
+        Return(bytes);
     }
 
     /// <summary>Gives bytes back.</summary>

@@ -144,7 +144,7 @@ public sealed class KeyReads
                 store.Expect(keys.AsSpan(i, ahead), slots.AsSpan(i, ahead));
             }
 
-            unapplied?.Reach(slots[i], slots[i]);
+            unapplied?.Reach(slots[i], slots[i], keys[i].Span);
             Refusal? refusal = !store.IsServed(slots[i]) ? Requests.Refusals.NotServed : NoRoom;
             if (store.PackingWork >= lastPacking) refusal ??= PackedEnough;
             Answer(i, refusal is null ? Read(store, i, now) : new ReadAnswer(refusal));

@@ -18,6 +18,7 @@ internal sealed class ItemLines : IChangeObserver
     private readonly HashSet<Dictionary<byte[], ItemLine>> changedKeys = [];
     private readonly HashSet<int> leftSlots = [];
     private int[]? keysOfSlot; // the number of keys that have lines; null until a command waits
+    private int[]? keysOfStripe;
 
     public bool IsEmpty => byKey.Count == 0;
 
@@ -35,7 +36,7 @@ internal sealed class ItemLines : IChangeObserver
         if (Find(awaited) is { } known) return known;
         var line = new ItemLine(awaited.Key.ToArray(), awaited.Question.ToArray());
         ref Dictionary<byte[], ItemLine>? lines = ref CollectionsMarshal.GetValueRefOrAddDefault(byKey, line.Key, out _);
-        if (lines is null) (keysOfSlot ??= new int[Slot.Count])[line.Slot]++;
+        if (lines is null) CountKey(line, 1);
         (lines ??= new(ByteKeys.Instance)).Add(line.Question, line);
         Bytes += BytesOf(awaited);
         return line;
@@ -52,6 +53,9 @@ internal sealed class ItemLines : IChangeObserver
 
     /// <summary>Returns true if a key of a slot has a line. Any thread may call it.</summary>
     public bool AreIn(int slot) => keysOfSlot?[slot] > 0;
+
+    /// <summary>Returns false if a key surely has no line. Any thread may call it.</summary>
+    public bool MayHave(int slot, ReadOnlySpan<byte> key) => AreIn(slot) && keysOfStripe?[KeyStripes.Of(key)] > 0;
 
     /// <summary>Notes that a line must be checked.</summary>
     public void Check(ItemLine line)
@@ -71,7 +75,7 @@ internal sealed class ItemLines : IChangeObserver
             if (line.Wakeups > 0) continue;
             Bytes -= BytesOf(new AwaitedKey(line.Key, line.Question));
             byKey[line.Key].Remove(line.Question);
-            if (byKey[line.Key].Count == 0 && byKey.Remove(line.Key)) keysOfSlot![line.Slot]--;
+            if (byKey[line.Key].Count == 0 && byKey.Remove(line.Key)) CountKey(line, -1);
         }
 
         return null;
@@ -88,6 +92,12 @@ internal sealed class ItemLines : IChangeObserver
     public void SlotChanged(int slot, in SlotState before, in SlotState after)
     {
         if (before.IsServed && !after.IsServed) leftSlots.Add(slot);
+    }
+
+    private void CountKey(ItemLine line, int change)
+    {
+        (keysOfSlot ??= new int[Slot.Count])[line.Slot] += change;
+        (keysOfStripe ??= new int[KeyStripes.Count])[KeyStripes.Of(line.Key)] += change;
     }
 
     private void CheckChanged()

@@ -96,6 +96,11 @@ public sealed class ItemWaits
     /// <param name="slot">0 to 16,383.</param>
     public bool AreIn(int slot) => lines.AreIn(slot);
 
+    /// <summary>Returns false if surely no command waits or has a wake-up for a stored key. Any thread may call it.</summary>
+    /// <param name="slot">The key's slot.</param>
+    /// <param name="key">The key.</param>
+    public bool MayHave(int slot, ReadOnlySpan<byte> key) => lines.MayHave(slot, key);
+
     /// <summary>Returns true if all wake-ups up to a <see cref="LastWakeup"/> have ended. Call it in the step.</summary>
     public bool HaveEnded(long wakeup) => wakeupsByAge.First?.Value is not { } oldest || oldest.Number > wakeup;
 

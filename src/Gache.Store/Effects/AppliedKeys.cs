@@ -423,7 +423,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <param name="lastSlot">The last slot.</param>
     /// <param name="key">The only key that it uses there; empty if it may use any.</param>
     private protected virtual void Reach(int firstSlot, int lastSlot, ReadOnlySpan<byte> key = default) =>
-        Unapplied?.Reach(firstSlot, lastSlot);
+        Unapplied?.Reach(firstSlot, lastSlot, key);
 
     /// <summary>Checks that the present command may use a key. This is the only way from a command to a key.</summary>
     /// <returns>False if the command is refused.</returns>

@@ -13,6 +13,8 @@ namespace Gache.Store.Effects;
 public sealed class UnappliedChanges(KeyValueStore store)
 {
     private readonly ulong[] lastOfSlot = new ulong[Slot.Count];
+    private readonly ulong[] lastOfItems = new ulong[Slot.Count]; // an item does not name its key
+    private readonly ulong[] lastOfStripe = new ulong[KeyStripes.Count];
     private ulong lastOfAny;
     private ulong lastOfUnknownReach;
     private (ulong Index, ulong Value) time;
@@ -30,7 +32,7 @@ public sealed class UnappliedChanges(KeyValueStore store)
         lastOfAny = index;
         Advance(ref time, index, Command.TimeOf(command));
         var kind = (CommandKind)command[0];
-        if (kind.IsOfKey()) lastOfSlot[Command.SlotOf(command)] = index;
+        if (kind.IsOfKey()) AddKey(index, command[Command.PlaceOfKey(command)]);
         else if (kind == CommandKind.JoinedWrites) AddWrites(index, JoinedWrites.Of(command), ref effectsLeft);
         else if (EffectsEntry.TryOpen(command, out EffectsEntry entry) && !entry.IsFlush) AddEffects(index, entry, ref effectsLeft);
         else if (kind is not (CommandKind.Time or CommandKind.Links or CommandKind.Calendar)) AddUnknown(index);
@@ -50,8 +52,17 @@ public sealed class UnappliedChanges(KeyValueStore store)
     public void BeginRead() => HasConflict = lastOfUnknownReach > store.AppliedIndex;
 
     /// <summary>Notes that the read uses these slots. A range conflicts with any entry, because even expiry changes its counts.</summary>
-    public void Reach(int firstSlot, int lastSlot) =>
-        HasConflict |= (firstSlot == lastSlot ? lastOfSlot[firstSlot] : lastOfAny) > store.AppliedIndex;
+    /// <param name="firstSlot">The first slot.</param>
+    /// <param name="lastSlot">The last slot.</param>
+    /// <param name="key">The only key that it uses there; empty if it may use any.</param>
+    public void Reach(int firstSlot, int lastSlot, ReadOnlySpan<byte> key)
+    {
+        ulong last = firstSlot == lastSlot ? lastOfSlot[firstSlot] : lastOfAny;
+        if (last > store.AppliedIndex && !key.IsEmpty) last = Math.Max(lastOfItems[firstSlot], lastOfStripe[KeyStripes.Of(key)]);
+        HasConflict |= last > store.AppliedIndex;
+    }
+
+    private void AddKey(ulong index, ReadOnlySpan<byte> key) => lastOfSlot[Slot.Of(key)] = lastOfStripe[KeyStripes.Of(key)] = index;
 
     private void AddWrites(ulong index, JoinedWrites writes, ref int effectsLeft)
     {
@@ -62,14 +73,18 @@ public sealed class UnappliedChanges(KeyValueStore store)
         }
 
         effectsLeft -= writes.Count;
-        foreach (ReadOnlySpan<byte> write in writes) lastOfSlot[Slot.Of(write[Command.PlaceOfKey(write)])] = index;
+        foreach (ReadOnlySpan<byte> write in writes) AddKey(index, write[Command.PlaceOfKey(write)]);
     }
 
     private void AddEffects(ulong index, EffectsEntry entry, ref int effectsLeft)
     {
         Advance(ref date, index, entry.Date);
         for (; effectsLeft > 0 && entry.TryReadEffect(out KeyEffect effect); effectsLeft--)
-            if (effect.Kind != EffectKind.Publish) lastOfSlot[effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot] = index;
+        {
+            if (effect.Kind == EffectKind.Publish) continue;
+            if (effect.IsOfKey) AddKey(index, effect.Key);
+            else lastOfSlot[effect.Slot] = lastOfItems[effect.Slot] = index;
+        }
 
         if (entry.HasEffects) AddUnknown(index);
     }

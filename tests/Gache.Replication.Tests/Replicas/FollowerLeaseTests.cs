@@ -54,7 +54,7 @@ public sealed class FollowerLeaseTests
     }
 
     [Fact]
-    public void A_write_does_not_wait_for_the_disk_of_a_holder_and_only_reads_of_its_slot_do()
+    public void A_write_does_not_wait_for_the_disk_of_a_holder_and_only_reads_of_its_key_do()
     {
         using Room room = Shard();
         Seat holder = Hold(room);
@@ -66,6 +66,18 @@ public sealed class FollowerLeaseTests
         Assert.Equal((false, false, true), (written.IsCompleted, counted.IsCompleted, Finds(holder, Other).IsCompleted));
         holder.HoldsLog = false;
         Assert.Equal([true, true], room.Answered([written, counted]));
+    }
+
+    [Fact]
+    public void A_read_does_not_wait_for_the_write_of_another_key_in_its_slot()
+    {
+        using Room room = Shard();
+        Seat holder = Hold(room);
+        holder.HoldsLog = true;
+        Assert.True(Write(room).IsCompleted);
+
+        byte[] neighbor = [(byte)'{', .. Key, (byte)'}', (byte)'2'];
+        Assert.Equal((true, false), (Finds(holder, neighbor).IsCompleted, Finds(holder, Key).IsCompleted));
     }
 
     [Fact]

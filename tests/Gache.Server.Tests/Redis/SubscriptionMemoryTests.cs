@@ -37,6 +37,16 @@ public sealed class SubscriptionMemoryTests
     }
 
     [Fact]
+    public void An_application_leaves_half_of_the_memory_to_the_others()
+    {
+        var budget = new SubscriptionBudget(new ByteBudget(0), new ByteBudget(1_000));
+        (Scope shop, Scope blog) = (Scope.Of(1), Scope.Of(2));
+        Assert.Equal((true, false, true), (budget.TryTake(500, shop), budget.TryTake(1, shop), budget.TryTake(300, blog)));
+        budget.Return(100, shop);
+        Assert.Equal((true, false, true), (budget.TryTake(100, shop), budget.TryTake(1, shop), budget.TryTake(200, Scope.Ordinary)));
+    }
+
+    [Fact]
     public async Task A_connection_gets_the_memory_that_subscriptions_have_returned()
     {
         await using TestNode node = await TestNode.StartAsync(

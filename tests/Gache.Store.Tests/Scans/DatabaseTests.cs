@@ -26,7 +26,7 @@ public sealed class DatabaseTests : IDisposable
     [Fact]
     public void Each_database_of_an_application_has_a_prefix_and_a_form_of_its_own()
     {
-        foreach (int database in (int[])[0, 15, 16, 127, 128, 255, 16_384, Databases.Of(Databases.MaxApplication, 15)])
+        foreach (int database in (int[])[0, 15, 16, 127, 128, 255, 16_384, Databases.Of(Databases.MaxSerial, 15)])
         {
             ReadOnlySpan<byte> key = Databases.KeyOf(database, Bytes("{t}k")).Span;
             Assert.Equal((database, database / 16), (Databases.Of(key), Databases.ApplicationOf(key)));
@@ -40,11 +40,34 @@ public sealed class DatabaseTests : IDisposable
         }
 
         Assert.Equal(Databases.None, Databases.Of([.. ReservedKeys.Prefix, 0x80, 0x80, 0x81, (byte)'k']));
-        foreach (byte[] wrong in (byte[][])[[16], [255, 15, 0, 0, 0], [255, 0, 0, 32, 0], [255, 16]])
+        foreach (byte[] wrong in (byte[][])[[16], [255, 15, 0, 0, 0], [255, 0, 0, 64, 0], [255, 16]])
         {
             var reader = new ByteReader(wrong);
             Assert.Equal(Databases.None, Databases.Read(ref reader));
         }
+    }
+
+    [Fact]
+    public void All_keys_of_an_application_in_one_slot_have_that_slot_whatever_their_names_are()
+    {
+        foreach (int serial in (int[])[1, 123, 125, 128, 16_384, Databases.MaxSerial])
+        {
+            var scope = Scope.Of(Databases.OneSlotFlag + serial);
+            foreach (int database in (int[])[scope.DatabaseOf(0), scope.DatabaseOf(15)])
+            {
+                foreach (string name in (string[])["", "k", "{t}k", "}", "{}"])
+                {
+                    ReadOnlySpan<byte> key = Databases.KeyOf(database, Bytes(name)).Span;
+                    Assert.Equal((database, scope, scope.Slot), (Databases.Of(key), Scope.OfKey(key), Slot.Of(key)));
+                    Assert.Equal((scope.Slot, name == ""), (Databases.SlotOf(database, Bytes(name)), Databases.IsPrefix(key)));
+                    Assert.Equal(Bytes(name), Databases.NameOf(key).ToArray());
+                }
+            }
+        }
+
+        byte[] noSerial = [.. ReservedKeys.Prefix, (byte)'{', 0x80, 0x80, 0x80, (byte)'}', 0x80];
+        Assert.Equal(Databases.None, Databases.Of(noSerial));
+        Assert.Equal((true, false), (Scope.All.Includes(Scope.OfKey(noSerial)), Scope.Ordinary.Includes(Scope.OfKey(noSerial))));
     }
 
     [Fact]
