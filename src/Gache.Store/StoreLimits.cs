@@ -10,8 +10,8 @@ public static class StoreLimits
     /// <remarks>Formats hold a length in two bytes.</remarks>
     public const int MaxLongNameBytes = 65_000;
 
-    /// <summary>The same with the prefix of a database.</summary>
-    public const int MaxLongKeyBytes = MaxLongNameBytes + 10;
+    /// <summary>The same with the longest prefix of a database, which an application in one slot has.</summary>
+    public const int MaxLongKeyBytes = MaxLongNameBytes + 13;
 
     /// <summary>The longest topic of a message, in bytes: its kind, and a channel of 2,000 bytes.</summary>
     public const int MaxTopicBytes = 2_001;
