@@ -42,5 +42,5 @@ internal static class RedisCommands
 
     /// <summary>A command's function reaches keys and channels only through the database of its caller.</summary>
     private static RedisCommand OnKeys(CommandRow row) =>
-        new(row) { Applications = row.Script == ScriptArgument.Function ? NotForApplications : ForApplications };
+        new(row) { Applications = row.Script == ScriptArgument.Function ? ScriptLookup.WithOwnCode : ForApplications };
 }

@@ -20,6 +20,7 @@ using Gache.Redis.Connections;
 using Gache.Redis.Dumps;
 using Gache.Redis.Keyspace;
 using Gache.Redis.Metrics;
+using Gache.Redis.Scripts;
 using Gache.Redis.Search;
 using Gache.Redis.Sentinel;
 using Gache.Redis.Sessions;
@@ -68,7 +69,8 @@ internal sealed class RedisHost : IDisposable
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
         node.Commands.OnForwardedStop = CountForwardedStop;
         node.Commands.DescribeNode = (args, application) => InfoText.WriteForScript(this, args, application);
-        AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position => Monitor.Read(position.Span, Router.Time));
+        ClientMonitor.Serve(this);
+        ScriptCommand.Serve(this);
         EvictionCount.ReplyAt(this);
         RedisSampling.Attach(node.Top, this);
     }
@@ -104,7 +106,8 @@ internal sealed class RedisHost : IDisposable
         Redirects = new Redirects(this, AllNodes);
         Refusals = new RefusalLog(node.Log, () => Timer.Now);
         SlowLog = new SlowLog(AllNodes, Router.Time, hasPeers: settings.IsJoinable);
-        Statistics = new InfoStatistics(this);
+        Statistics = InfoStatistics.OfNode(this);
+        ApplicationStatistics = new ApplicationStatistics(this);
         Shards = new ShardProbe(Router, AllNodes, () => node.Shard?.Status, settings);
         Live.Follow(SlowLog.Use);
         Live.Follow(values => _ = Tracking.LimitKeysAsync(values.MaxTrackedKeys));
@@ -228,6 +231,9 @@ internal sealed class RedisHost : IDisposable
     /// <summary>The counters as INFO shows them.</summary>
     public InfoStatistics Statistics { get; }
 
+    /// <summary>The same for each application.</summary>
+    public ApplicationStatistics ApplicationStatistics { get; }
+
     /// <summary>Counts hits and misses.</summary>
     public KeyLookups Lookups { get; } = new();
 
@@ -293,7 +299,8 @@ internal sealed class RedisHost : IDisposable
     {
         if (command is not null) session.Details.LastCommand = command.NameWith(args);
         Counters.Count(command, outcome.Error, microseconds, isProbe: outcome.Error is { } error && Probes.Expect(args, error));
-        if (Sentinel is null) CountOutcome(command, args, outcome);
+        session.OwnCounters?.Count(command, outcome.Error, microseconds);
+        if (Sentinel is null) CountOutcome(session, command, args, outcome);
         if (node.Top.Sample is { } sample && Sentinel is null)
             RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
 
@@ -314,9 +321,9 @@ internal sealed class RedisHost : IDisposable
     }
 
     /// <summary>Called for each command that an EXEC has executed. The command itself has ended when it was queued.</summary>
-    public void EndedInTransaction(in Invocation command, in CommandOutcome outcome)
+    public void EndedInTransaction(RedisSession session, in Invocation command, in CommandOutcome outcome)
     {
-        CountOutcome(command.Row, command.Args, outcome);
+        CountOutcome(session, command.Row, command.Args, outcome);
         Scope scope = command.Scope;
         node.Top.SampleOf(scope)?.CountKeys(command.Database, command.Row, command.Args);
         if (outcome.Error is not { } error) return;
@@ -363,11 +370,11 @@ internal sealed class RedisHost : IDisposable
         node.SlowClients.Count(clientId: null, host, user, name: "", call.IsTransaction ? "EXEC" : first.Row.Name, call.RunMicroseconds);
     }
 
-    private void CountOutcome(CommandRow? command, in RespArgs args, in CommandOutcome outcome)
+    private void CountOutcome(RedisSession session, CommandRow? command, in RespArgs args, in CommandOutcome outcome)
     {
         if (outcome.Error is not null) Refusals.Count(outcome, command?.Name);
-        else if (outcome.Kind != CommandOutcomeKind.Done) Lookups.Count(isFound: outcome.Kind == CommandOutcomeKind.Found);
-        else if (!outcome.Reply.IsEmpty) Lookups.Count(command!, args, outcome.Reply.Span);
+        else if (outcome.Kind != CommandOutcomeKind.Done) Lookups.Count(session.Usage, areFound: outcome.Kind == CommandOutcomeKind.Found);
+        else if (!outcome.Reply.IsEmpty) Lookups.Count(session.Usage, command!, args, outcome.Reply.Span);
     }
 
     private void Poll()

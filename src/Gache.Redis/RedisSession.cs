@@ -13,6 +13,7 @@ using Gache.Primitives;
 using Gache.Redis.Acl;
 using Gache.Redis.Admin;
 using Gache.Redis.Dumps;
+using Gache.Redis.Metrics;
 using Gache.Redis.Scripts;
 using Gache.Redis.Sessions;
 using Gache.Redis.Tracking;
@@ -120,6 +121,9 @@ internal sealed class RedisSession : IDisposable
 
     /// <summary>The counters of that application; null for a user.</summary>
     public ApplicationCounters? Usage { get; private set; }
+
+    /// <summary>Counts that application's commands and errors by their names; null for a user.</summary>
+    public RedisCounters? OwnCounters { get; private set; }
 
     /// <summary>The database that SELECT has chosen. It is always one of the login's application, whatever is set (P13).</summary>
     public int Database { get => Databases.Of(Application, field); set => field = Databases.NumberOf(value); }
@@ -468,6 +472,7 @@ internal sealed class RedisSession : IDisposable
         if (next == Usage) return;
         Usage?.CountConnection(-1);
         (Usage = next)?.CountConnection(1);
+        OwnCounters = next is null ? null : host.ApplicationStatistics.CountersOf(login.Scope);
         (Turns.Application, Monitor, Sync) = (Application, null, default);
         (Database, IsReadOnly, Details.Name) = (0, false, "");
         Written.Clear();
@@ -554,7 +559,7 @@ internal sealed class RedisSession : IDisposable
     private async ValueTask FindScriptAsync(RedisCommand command)
     {
         Deadline.Start();
-        foundScript = await ScriptLookup.FindAsync(this, new Invocation(command, Arrived[Next])).ConfigureAwait(false);
+        foundScript = await ScriptLookup.FindAsync(this, InvocationOf(command, Arrived[Next])).ConfigureAwait(false);
     }
 
     private void EndSubscriptions()

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Gache.Primitives;
 using Gache.Replication.Health;
+using Gache.Store;
 
 namespace Gache.Replication;
 
@@ -255,6 +256,9 @@ public sealed record ReplicaStatus
 
     /// <summary>The expired keys that this replica has removed since it loaded its data.</summary>
     public long ExpiredKeys { get; init; }
+
+    /// <summary>The part of <see cref="ExpiredKeys"/> of each application; null for none. It goes on counting.</summary>
+    public IReadOnlyDictionary<Scope, long>? ExpiredKeysByApplication { get; init; }
 
     /// <summary>The highest <see cref="StoreBytes"/> of any status of this replica.</summary>
     public long PeakStoreBytes { get; init; }

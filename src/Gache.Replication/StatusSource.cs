@@ -162,6 +162,7 @@ internal sealed class StatusSource(
             DamagedFiles = files.Found,
             SlotEpoch = slotEpochs.Highest,
             ExpiredKeys = totals.ExpiredKeys,
+            ExpiredKeysByApplication = store.ExpiredKeysByApplication,
             PeakStoreBytes = totals.PeakBytes,
             StoreBytes = figures.Bytes,
             DataBytes = paging.DataBytes,

@@ -208,6 +208,10 @@ public sealed partial class KeyValueStore
     private bool HasOnlyFlushedKeys(int slot, ReadOnlySpan<byte> prefix) =>
         HasFlushedKeys && Databases.Of(prefix) is var database and not Databases.None && KeyCountOf(slot, database) == 0;
 
+    /// <summary>Returns the size of one application.</summary>
+    public ApplicationSize SizeOf(Scope application) =>
+        new(table.Applications.Of(application.Application), DatabaseSizes(application.Application));
+
     /// <summary>Returns the sizes of the applications that have keys, by their ids.</summary>
     public IReadOnlyDictionary<int, ApplicationSize> ApplicationSizes() => table.Applications.Ids.Any()
         ? table.Applications.Ids.ToDictionary(static id => id, id => new ApplicationSize(table.Applications.Of(id), DatabaseSizes(id)))

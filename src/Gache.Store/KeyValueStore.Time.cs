@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
@@ -252,6 +253,9 @@ public sealed partial class KeyValueStore
     /// <summary>The keys that this object has removed because they had expired. It is no part of the replicated state.</summary>
     public long ExpiredKeys { get; private set; }
 
+    /// <summary>The part of <see cref="ExpiredKeys"/> of each application. Any thread may read it.</summary>
+    public ConcurrentDictionary<Scope, long> ExpiredKeysByApplication { get; } = new(concurrencyLevel: 1, capacity: 1);
+
     /// <summary>Removes an expired key. Like any removal, this takes a revision of its own.</summary>
     private void Expire(int slot, ReadOnlySpan<byte> key, bool isByFields = false)
     {
@@ -266,6 +270,9 @@ public sealed partial class KeyValueStore
         Revision++;
         NoteChange(slot, key);
         ExpiredKeys++;
+        if (Scope.OfKey(key) is { IsApplication: true } owner)
+            ExpiredKeysByApplication[owner] = ExpiredKeysByApplication.GetValueOrDefault(owner) + 1;
+
         Tell(KeyChangeKind.Expire, slot, key);
         Notify(isByFields ? KeyEvents.Hashes : KeyEvents.Expired, isByFields ? "hexpired"u8 : "expired"u8, slot, key);
         if (isByFields) Notify(KeyEvents.Generic, "del"u8, slot, key);

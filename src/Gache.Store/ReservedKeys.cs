@@ -18,6 +18,9 @@ public static class ReservedKeys
     /// <summary>The beginning of the keys of the libraries of functions. They share one slot.</summary>
     public static ReadOnlySpan<byte> Functions => "\0gache/{functions}/"u8;
 
+    /// <summary>The beginning of the keys of each application's stored scripts and libraries. The application's prefix follows.</summary>
+    public static ReadOnlySpan<byte> Code => "\0gache/code/"u8;
+
     /// <summary>Stands before the topic of a message, where a change has its key. The store keeps no record for a message.</summary>
     public static ReadOnlySpan<byte> Messages => "\0gache/@"u8;
 

@@ -73,7 +73,6 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (report.IsMirror && mode != TransferMode.Verify) WriteDifferences(keys, from, source, target, evictions);
         else Deliver(keys, source, target, evictions);
         if (selection.HasFunctions) MoveLibraries(source, target);
-        else if (selection.Application is not null && ServerLibraries.Read(source) is [_, ..]) report.Warn(KeyFile.NoFunctionsWithApp);
         MoveIndexes(source, target);
         survey?.AddTo(report, hasLogin: from.Credentials.Count > 0);
         evictions?.Finish(report);

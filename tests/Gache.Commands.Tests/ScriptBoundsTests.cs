@@ -15,15 +15,15 @@ public sealed class ScriptBoundsTests
     {
         var budget = new ByteBudget(64 * 1024);
         var cache = new ScriptCache(budget, new ByteBudget(0));
-        Script used = cache.Load(Text(0)), unused = cache.Load(Text(1));
+        Script used = cache.Load(Scope.Ordinary, Text(0)), unused = cache.Load(Scope.Ordinary, Text(1));
         for (int i = 2; i < 1_000; i++)
         {
-            cache.Load(Text(i));
-            Assert.Same(used, cache.Find(used.Hash));
+            cache.Load(Scope.Ordinary, Text(i));
+            Assert.Same(used, cache.Find(Scope.Ordinary, used.Hash));
             Assert.InRange(budget.Taken, 1, budget.LimitBytes);
         }
 
-        Assert.Null(cache.Find(unused.Hash));
+        Assert.Null(cache.Find(Scope.Ordinary, unused.Hash));
         cache.Clear();
         Assert.Equal(0, budget.Taken);
     }
@@ -46,10 +46,10 @@ public sealed class ScriptBoundsTests
         var compiling = new ByteBudget(1_000_000);
         var cache = new ScriptCache(new ByteBudget(0), compiling);
         byte[] blanks = [.. Enumerable.Repeat((byte)' ', 10_001)];
-        Assert.Equal("ERR the script is too large: this node accepts at most 10000 bytes", cache.Load(blanks).Error?.Text);
-        Assert.Null(cache.Load(blanks.AsSpan(1)).Error);
+        Assert.Equal("ERR the script is too large: this node accepts at most 10000 bytes", cache.Load(Scope.Ordinary, blanks).Error?.Text);
+        Assert.Null(cache.Load(Scope.Ordinary, blanks.AsSpan(1)).Error);
         compiling.Take(1);
-        Assert.Equal(ScriptCache.Busy, cache.Load(blanks.AsSpan(1)).Error);
+        Assert.Equal(ScriptCache.Busy, cache.Load(Scope.Ordinary, blanks.AsSpan(1)).Error);
     }
 
     [Fact]
@@ -90,8 +90,8 @@ public sealed class ScriptBoundsTests
         CommandRow keep = CommandTable.Find("SCRIPT.KEEP"u8)!;
         byte[] text = new byte[Script.MaxBytes];
         foreach (byte[] hash in hashes) Run(new Invocation(keep, RespArgs.Of("SCRIPT.KEEP"u8.ToArray(), hash, text)));
-        Assert.Equal("*3\r\n:0\r\n:1\r\n:1\r\n", Run(StoredScripts.Asking([hashes[1], hashes[2], hashes[^1]])));
-        Run(StoredScripts.Clearing());
+        Assert.Equal("*3\r\n:0\r\n:1\r\n:1\r\n", Run(StoredScripts.Asking(Scope.Ordinary, [hashes[1], hashes[2], hashes[^1]])));
+        Run(StoredScripts.Clearing(Scope.Ordinary));
         Assert.Equal(0, store.KeyCount);
         keys.End();
 

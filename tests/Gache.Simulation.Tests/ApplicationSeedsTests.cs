@@ -12,6 +12,7 @@ public class ApplicationSeedsTests
     public void Applications_keep_their_keys_apart_and_their_counters_equal_a_recount(Features layout)
     {
         WorldOptions options = FlushSeedsTests.Of(layout | Features.Password) with { HasLargeFlushes = false, HasApplications = true };
-        PlayedSeeds.Play(options, 2).HaveEach(3, RedisCounts.ApplicationChecks, RedisCounts.QuotaRefusals);
+        PlayedSeeds.Play(options, 2)
+            .HaveEach(3, RedisCounts.ApplicationChecks, RedisCounts.QuotaRefusals, RedisCounts.ApplicationFunctions);
     }
 }

@@ -57,7 +57,7 @@ internal sealed class StoreDump(ShardId shard, Func<Stream> openSpool, Cancellat
         if (store.RecordCountOf(slot) == 0) yield break;
         var keys = new SlotKeys(store, slot, now);
         if (slot == Slot.Of(ReservedKeys.Functions))
-            foreach (byte[] code in StoredLibraries.TextsIn(keys.Context)) yield return new RdbLibrary(code);
+            foreach (byte[] code in StoredLibraries.TextsIn(keys.Context, Scope.Ordinary)) yield return new RdbLibrary(code);
 
         foreach ((RdbKey key, _) in keys.Read(new([], null), Scope.Ordinary)) yield return key;
     }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Effects;
 
 namespace Gache.Commands.Scripts;
@@ -14,8 +15,8 @@ internal static class OldScriptEntries
     private const int MaxEntries = 4_096;
     private const int EntryBytes = Script.HashBytes + sizeof(int);
 
-    private static readonly byte[] Index = StoredScripts.KeyOf("index"u8);
-    private static readonly byte[] RingHead = StoredScripts.KeyOf("ring"u8);
+    private static readonly byte[] Index = StoredScripts.KeyOf(Scope.Ordinary, "index"u8);
+    private static readonly byte[] RingHead = StoredScripts.KeyOf(Scope.Ordinary, "ring"u8);
 
     /// <summary>Removes the ring and the index, and returns their entries, oldest first. The texts stay.</summary>
     /// <remarks>Clients of a node without the cluster key can write anything to these keys, so only whole entries count.</remarks>

@@ -1,10 +1,12 @@
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Text;
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Commands.Scripts;
 
-/// <summary>The compiled scripts of one node, by their hashes. Any thread may use it.</summary>
+/// <summary>The compiled scripts of one node, by their scopes and hashes (P13). Any thread may use it.</summary>
 /// <param name="budget">Limits their memory (P10). Beyond it, those go that were not used for the longest time.</param>
 /// <param name="compiling">Limits the memory of the scripts that are being compiled.</param>
 public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
@@ -17,6 +19,9 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
 
     /// <summary>The most memory that compiling takes for a byte of text.</summary>
     private const int BytesOfCompiling = 100;
+
+    /// <summary>The key of an entry is the hash in lower case, and the id of the application.</summary>
+    private const int KeyBytes = Script.HashBytes + sizeof(int);
 
     private readonly Lock gate = new();
     private readonly ConcurrentDictionary<byte[], Entry> entries = new(ByteKeys.Instance);
@@ -32,38 +37,52 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
     public long Bytes => budget.Taken;
 
     /// <summary>Finds a script or a library by its hash, in upper or lower case. Returns null if it is not here.</summary>
-    public Script? Find(ReadOnlySpan<byte> hash, bool isLibrary = false)
+    public Script? Find(Scope scope, ReadOnlySpan<byte> hash, bool isLibrary = false)
     {
-        Span<byte> lower = stackalloc byte[Script.HashBytes];
-        if (hash.Length != lower.Length || Ascii.ToLower(hash, lower, out _) != System.Buffers.OperationStatus.Done) return null;
-        if (!entries.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(lower, out Entry? entry)) return null;
+        Span<byte> key = stackalloc byte[KeyBytes];
+        if (!TryWriteKey(scope, hash, key)) return null;
+        if (!entries.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out Entry? entry)) return null;
         if (!entry.WasUsed) entry.WasUsed = true;
         return (entry.Script.LibraryName is not null) == isLibrary ? entry.Script : null;
     }
 
     /// <summary>Returns the script with this text. Compiles it if it is not here, and keeps it if it has no error.</summary>
-    public Script Load(ReadOnlySpan<byte> text, bool isLibrary = false)
+    public Script Load(Scope scope, ReadOnlySpan<byte> text, bool isLibrary = false)
     {
-        if (Find(Script.HashOf(text), isLibrary) is { } known && text.SequenceEqual(known.Text)) return known;
+        if (Find(scope, Script.HashOf(text), isLibrary) is { } known && text.SequenceEqual(known.Text)) return known;
         Script script = Compile(text, isLibrary);
-        if (script.Error is not null || script.Bytes > budget.LimitBytes) return script;
+        byte[] key = new byte[KeyBytes];
+        if (script.Error is not null || script.Bytes > budget.LimitBytes || !TryWriteKey(scope, script.Hash, key)) return script;
         lock (gate)
         {
-            if (entries.ContainsKey(script.Hash)) return script;
+            if (entries.ContainsKey(key)) return script;
             while (!budget.TryTake(script.Bytes))
                 if (!TryRemoveOne()) return script;
 
-            oldestFirst.Enqueue(entries[script.Hash] = new Entry(script));
+            oldestFirst.Enqueue(entries[key] = new Entry(scope, key, script));
         }
 
         return script;
     }
 
-    /// <summary>Forgets all scripts.</summary>
-    public void Clear()
+    /// <summary>Forgets the scripts of a scope.</summary>
+    public void Clear(Scope scope)
     {
         lock (gate)
-            while (oldestFirst.TryDequeue(out Entry? entry)) Remove(entry);
+        {
+            for (int left = oldestFirst.Count; left > 0; left--)
+            {
+                Entry entry = oldestFirst.Dequeue();
+                if (scope.Includes(entry.Scope)) Remove(entry);
+                else oldestFirst.Enqueue(entry);
+            }
+        }
+    }
+
+    private static bool TryWriteKey(Scope scope, ReadOnlySpan<byte> hash, Span<byte> key)
+    {
+        BinaryPrimitives.WriteInt32LittleEndian(key[Script.HashBytes..], scope.Application);
+        return hash.Length == Script.HashBytes && Ascii.ToLower(hash, key, out _) == System.Buffers.OperationStatus.Done;
     }
 
     private Script Compile(ReadOnlySpan<byte> text, bool isLibrary)
@@ -97,12 +116,16 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
 
     private void Remove(Entry entry)
     {
-        entries.TryRemove(entry.Script.Hash, out _);
+        entries.TryRemove(entry.Key, out _);
         budget.Return(entry.Script.Bytes);
     }
 
-    private sealed class Entry(Script script)
+    private sealed class Entry(Scope scope, byte[] key, Script script)
     {
+        public Scope Scope => scope;
+
+        public byte[] Key => key;
+
         public Script Script => script;
 
         public bool WasUsed { get; set; }

@@ -1,3 +1,4 @@
+using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Clients;
@@ -149,6 +150,7 @@ internal sealed class ApplicationChanges(
     [
         .. Enumerable.Range(0, Databases.Count).Select(number => Databases.PrefixOf(scope.DatabaseOf(number)).ToArray()),
         Store.Migration.UnfinishedImports.PrefixOf(scope),
+        CodeKeys.PrefixOf(scope),
     ];
 
     /// <summary>Returns true if the setting would still fit during the removal of all applications, so that none is refused.</summary>

@@ -3,6 +3,7 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Store;
 using Gache.Store.Scans;
 
 namespace Gache.Node.Applications;
@@ -21,6 +22,7 @@ internal sealed class ApplicationUsage
     {
         (this.nodes, this.shard) = (nodes, shard);
         nodes.ReplyTo(NodeQuestion.ApplicationUsage, _ => Encode());
+        nodes.ReplyTo(NodeQuestion.ApplicationTraffic, _ => EncodeTraffic());
     }
 
     /// <summary>Returns the counters of an application at this node.</summary>
@@ -56,6 +58,49 @@ internal sealed class ApplicationUsage
         return sums;
     }
 
+    /// <summary>Returns the traffic of an application at this node.</summary>
+    public ApplicationTraffic TrafficHere(Scope application)
+    {
+        IShard? own = shard();
+        return (counters.GetValueOrDefault(application.Application)?.Traffic ?? default) with
+        {
+            EvictedKeys = own?.Counters.EvictedKeysByApplication.GetValueOrDefault(application.Application) ?? 0,
+            ExpiredKeys = own?.Status.ExpiredKeysByApplication?.GetValueOrDefault(application) ?? 0,
+        };
+    }
+
+    /// <summary>Returns the traffic at all nodes that reply, by the ids of the applications.</summary>
+    public async Task<IReadOnlyDictionary<int, ApplicationTraffic>> TrafficOfClusterAsync()
+    {
+        List<(int Id, UInt128 Shard, ApplicationTraffic Figures)> all = [];
+        foreach (NodeReply reply in await nodes.AskAsync(NodeQuestion.ApplicationTraffic, default).ConfigureAwait(false))
+        {
+            var reader = new ByteReader(reply.Body.Span);
+            UInt128 ofNode = reader.ReadUInt128();
+            while (reader is { IsValid: true, Remaining: > 0 })
+                all.Add(((int)reader.ReadUInt32(), ofNode, ApplicationTraffic.Read(ref reader)));
+        }
+
+        return all.GroupBy(static one => one.Id, static one => (one.Shard, one.Figures))
+            .ToDictionary(static one => one.Key, static one => ApplicationTraffic.Sum([.. one]));
+    }
+
+    /// <summary>The reply is the shard (16 bytes), then the id (4) and the traffic of each application.</summary>
+    private ReadOnlyMemory<byte> EncodeTraffic()
+    {
+        IShard? own = shard();
+        var writer = new ByteWriter();
+        writer.WriteUInt128(own?.Status.Shard.Value ?? 0);
+        IEnumerable<int> withExpiries = own?.Status.ExpiredKeysByApplication?.Keys.Select(static one => one.Application) ?? [];
+        foreach (int id in counters.Keys.Union(withExpiries).Union(own?.Counters.EvictedKeysByApplication.Keys ?? []).Order())
+        {
+            writer.WriteUInt32((uint)id);
+            TrafficHere(Scope.Of(id)).WriteTo(writer);
+        }
+
+        return writer.WrittenMemory;
+    }
+
     /// <summary>The reply is the applied index (8 bytes) and the shard (16), then the id (4) and the figures of each application.</summary>
     private ReadOnlyMemory<byte> Encode()
     {
@@ -78,6 +123,7 @@ internal sealed class ApplicationCounters
 {
     private int connections;
     private long calls, refusals, microseconds, logins, rejections, errors;
+    private long hits, misses, bytesIn, bytesOut;
 
     /// <summary>The number of open connections.</summary>
     public int Connections => Volatile.Read(ref connections);
@@ -89,6 +135,15 @@ internal sealed class ApplicationCounters
         Calls = Volatile.Read(ref calls),
         Refusals = Volatile.Read(ref refusals),
         Microseconds = Volatile.Read(ref microseconds),
+    };
+
+    /// <summary>The part of the traffic that the client's node counts.</summary>
+    public ApplicationTraffic Traffic => new()
+    {
+        Hits = Volatile.Read(ref hits),
+        Misses = Volatile.Read(ref misses),
+        BytesIn = Volatile.Read(ref bytesIn),
+        BytesOut = Volatile.Read(ref bytesOut),
     };
 
     /// <summary>The connections that have logged in, those that the limit has refused, and the commands that have failed.</summary>
@@ -110,6 +165,15 @@ internal sealed class ApplicationCounters
         if (hasFailed) Interlocked.Increment(ref errors);
         if (isRefused) Interlocked.Increment(ref refusals);
     }
+
+    /// <summary>Counts keys that a command has found, or has not found.</summary>
+    public void CountLookups(bool areFound, long keys) => Interlocked.Add(ref areFound ? ref hits : ref misses, keys);
+
+    /// <summary>Counts bytes that a client has sent.</summary>
+    public void CountIn(long bytes) => Interlocked.Add(ref bytesIn, bytes);
+
+    /// <summary>Counts bytes that a client is sent.</summary>
+    public void CountOut(long bytes) => Interlocked.Add(ref bytesOut, bytes);
 
     /// <summary>Counts a login or an HTTP request beyond the limit of connections.</summary>
     public void CountRejection()

@@ -1,12 +1,19 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Commands;
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Node.Commands;
 
 /// <summary>The last commands of this node as lines of MONITOR. It keeps them only while some node reads them, and never waits.</summary>
+/// <remarks>
+/// All scopes share one ring, so their number costs no memory (P10). Each line has its application and its length before it.
+/// Only the lines of scopes that somebody reads are kept, and a reader gets only those of its own scope (P13).
+/// </remarks>
 /// <param name="memory">The node's memory for requests.</param>
 internal sealed class MonitorFeed(ByteBudget memory)
 {
@@ -16,13 +23,15 @@ internal sealed class MonitorFeed(ByteBudget memory)
     /// <summary>A line shows at most so many bytes of its command, with their escapes.</summary>
     private const int MaxShownBytes = 16 * 1024;
 
+    private const int HeadBytes = 2 * sizeof(uint);
+
     private readonly int capacity = (int)Math.Clamp(memory.LimitBytes / 16, 16 * MaxShownBytes, 16 << 20);
     private readonly Lock gate = new();
     private readonly ByteWriter line = new();
+    private readonly ConcurrentDictionary<Scope, long> readAt = [];
     private TimeProvider time = null!;
     private byte[]? ring;
     private MonitorPosition end;
-    private long readAt;
 
     /// <summary>True while commands must be added.</summary>
     public bool IsOn => ring is not null;
@@ -34,6 +43,9 @@ internal sealed class MonitorFeed(ByteBudget memory)
     public static string StampOf(DateTimeOffset now) => string.Create(
         CultureInfo.InvariantCulture, $"+{now.ToUnixTimeSeconds():D10}.{(now.Millisecond * 1_000) + now.Microsecond:D6}");
 
+    /// <summary>Returns true if somebody reads the commands of a database.</summary>
+    public bool Shows(int database) => readAt.ContainsKey(Scope.OfDatabase(database));
+
     /// <summary>Adds a command. The oldest lines are overwritten (P10).</summary>
     /// <param name="database">Its database.</param>
     /// <param name="source">The address of its client, or <c>lua</c>.</param>
@@ -41,18 +53,21 @@ internal sealed class MonitorFeed(ByteBudget memory)
     /// <param name="firstSecret">The index from which its arguments must not be shown.</param>
     public void Add(int database, string source, in RespArgs args, int firstSecret = int.MaxValue)
     {
-        if (Store.Databases.ApplicationOf(database) != 0) return; // only other users may monitor (P13)
+        if (!Shows(database)) return;
         lock (gate)
         {
             if (ring is null) return;
             line.Clear();
-            Write($"{StampOf(time.GetUtcNow())} [{database} {source}]");
+            line.WriteUInt32((uint)Scope.OfDatabase(database).Application);
+            line.WriteUInt32(0);
+            Write($"{StampOf(time.GetUtcNow())} [{Databases.NumberOf(database)} {source}]");
             int shown = 0;
             for (; shown < args.Count && line.Length < MaxShownBytes; shown++)
                 Quote(shown < firstSecret ? args.Span(shown) : "(redacted)"u8);
 
             if (shown < args.Count) Write($" \"... ({args.Count - shown} more arguments)\"");
             line.WriteBytes("\r\n"u8);
+            line.PatchUInt32(sizeof(uint), (uint)(line.Length - HeadBytes));
             int at = (int)(end.Offset % capacity), first = Math.Min(line.Length, capacity - at);
             line.Written[..first].CopyTo(ring.AsSpan(at));
             line.Written[first..].CopyTo(ring);
@@ -61,30 +76,49 @@ internal sealed class MonitorFeed(ByteBudget memory)
     }
 
     /// <summary>Returns the position after the next lines, and these lines. Returns nothing if they were overwritten.</summary>
+    /// <param name="scope">The scope of the reader.</param>
     /// <param name="position">The encoded position of the reader. With one of another run it begins at the end.</param>
     /// <param name="clock">The node's clock.</param>
-    public ReadOnlyMemory<byte> Read(ReadOnlySpan<byte> position, TimeProvider clock)
+    public ReadOnlyMemory<byte> Read(Scope scope, ReadOnlySpan<byte> position, TimeProvider clock)
     {
         MonitorPosition from = MonitorPosition.Read(position);
         lock (gate)
         {
-            (time, readAt) = (clock, clock.GetTimestamp());
+            (time, readAt[scope]) = (clock, clock.GetTimestamp());
             if (ring is null) _ = RunAsync();
             if (from.Run != end.Run || (ulong)from.Offset > (ulong)end.Offset) from = end;
             if (end.Offset - from.Offset > capacity) return default;
 
-            byte[] page = new byte[MonitorPosition.Bytes + Math.Min(end.Offset - from.Offset, MaxPageBytes)];
-            Span<byte> lines = page.AsSpan(MonitorPosition.Bytes);
-            int at = (int)(from.Offset % capacity), first = Math.Min(lines.Length, capacity - at);
-            ring.AsSpan(at, first).CopyTo(lines);
-            ring.AsSpan(0, lines.Length - first).CopyTo(lines[first..]);
-            int whole = lines.LastIndexOf((byte)'\n') + 1;
-            new MonitorPosition(end.Run, from.Offset + whole).WriteTo(page);
-            return page.AsMemory(0, MonitorPosition.Bytes + whole);
+            var page = new ByteWriter();
+            page.WriteBytes(stackalloc byte[MonitorPosition.Bytes]);
+            Span<byte> head = stackalloc byte[HeadBytes];
+            long offset = from.Offset;
+            while (offset < end.Offset)
+            {
+                Copy(offset, head);
+                var reader = new ByteReader(head);
+                (bool isOwn, int length) = (reader.ReadUInt32() == scope.Application, (int)reader.ReadUInt32());
+                if (length <= 0 || length > end.Offset - offset - HeadBytes) return default; // the position was wrong
+                if (isOwn && page.Length + length > MaxPageBytes) break;
+                if (isOwn) Copy(offset + HeadBytes, page.GetSpan(length)[..length]);
+                page.Advance(isOwn ? length : 0);
+                offset += HeadBytes + length;
+            }
+
+            Span<byte> next = MemoryMarshal.AsMemory(page.WrittenMemory).Span;
+            new MonitorPosition(end.Run, offset).WriteTo(next);
+            return page.WrittenMemory;
         }
     }
 
-    /// <summary>Turns the feed on, and off again when its lease has ended.</summary>
+    private void Copy(long offset, Span<byte> target)
+    {
+        int at = (int)(offset % capacity), first = Math.Min(target.Length, capacity - at);
+        ring.AsSpan(at, first).CopyTo(target);
+        ring.AsSpan(0, target.Length - first).CopyTo(target[first..]);
+    }
+
+    /// <summary>Turns the feed on, and off again when the leases of all scopes have ended.</summary>
     private async Task RunAsync()
     {
         memory.Take(capacity);
@@ -94,7 +128,10 @@ internal sealed class MonitorFeed(ByteBudget memory)
             await Task.Delay(Lease / 4, time).ConfigureAwait(false);
             lock (gate)
             {
-                isRead = time.GetElapsedTime(readAt) < Lease;
+                foreach ((Scope scope, long at) in readAt)
+                    if (time.GetElapsedTime(at) >= Lease) readAt.TryRemove(scope, out _);
+
+                isRead = !readAt.IsEmpty;
                 if (!isRead) ring = null;
             }
         }

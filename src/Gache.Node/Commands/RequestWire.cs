@@ -390,8 +390,8 @@ internal static class RequestWire
             commands[i] = command.Row.Script switch
             {
                 ScriptArgument.None => command,
-                ScriptArgument.Function => command with { Script = scripts.Find(reader.ReadBlob(), isLibrary: true) },
-                _ => command with { Script = scripts.Find(command.Args.Span(1), isLibrary: false) },
+                ScriptArgument.Function => command with { Script = scripts.Find(command.Scope, reader.ReadBlob(), isLibrary: true) },
+                _ => command with { Script = scripts.Find(command.Scope, command.Args.Span(1), isLibrary: false) },
             };
         }
 
@@ -423,28 +423,34 @@ internal static class RequestWire
     }
 
     /// <summary>The scripts of one request. It holds those that came as texts, because the cache may have no memory for them.</summary>
-    private sealed class KnownScripts
+    private sealed class KnownScripts(ScriptCache cache, byte[][] texts)
     {
-        private readonly ScriptCache cache;
-        private readonly Dictionary<byte[], Script>? sent;
-
-        public KnownScripts(ScriptCache cache, byte[][] texts)
-        {
-            this.cache = cache;
-            foreach (byte[] text in texts)
-            {
-                if (cache.Load(text, LibraryHead.IsIn(text)) is { Error: null } script)
-                    (sent ??= new(ByteKeys.Instance))[script.Hash] = script;
-            }
-        }
+        private Dictionary<byte[], (byte[] Text, Script? Compiled)>? sent;
 
         public bool IsAnyMissing { get; private set; }
 
-        public Script Find(ReadOnlySpan<byte> hash, bool isLibrary)
+        public Script Find(Scope scope, ReadOnlySpan<byte> hash, bool isLibrary)
         {
-            Script script = sent?.GetValueOrDefault(hash.ToArray()) ?? cache.Find(hash, isLibrary) ?? Script.Missing;
+            Script script = FindSent(scope, hash) ?? cache.Find(scope, hash, isLibrary) ?? Script.Missing;
             IsAnyMissing |= script.Error is not null;
             return script;
+        }
+
+        /// <summary>Compiles a text once, for the first scope that calls it. A further scope gets it with a later request.</summary>
+        private Script? FindSent(Scope scope, ReadOnlySpan<byte> hash)
+        {
+            if (texts.Length == 0) return null;
+            if (sent is null)
+            {
+                sent = new(ByteKeys.Instance);
+                foreach (byte[] text in texts) sent[Script.HashOf(text)] = (text, null);
+            }
+
+            byte[] key = hash.ToArray();
+            if (!sent.TryGetValue(key, out (byte[] Text, Script? Compiled) one)) return null;
+            one.Compiled ??= cache.Load(scope, one.Text, LibraryHead.IsIn(one.Text));
+            sent[key] = one;
+            return one.Compiled.Error is null ? one.Compiled : null;
         }
     }
 }

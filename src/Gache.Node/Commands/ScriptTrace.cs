@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Commands;
+using Gache.Store;
 
 namespace Gache.Node.Commands;
 
@@ -11,11 +12,15 @@ internal sealed class ScriptTrace(MonitorFeed feed)
     private const int BytesOfArgument = 8;
 
     private readonly List<(int Database, RespArgs Args)> kept = []; // the first commands
+    private readonly List<(int Database, int Commands)> omitted = []; // for each call
     private (int Commands, long Bytes) all, beforeCall;
+    private int lastDatabase;
 
     /// <summary>Adds a command. Beyond a page of the feed it is only counted (P10).</summary>
     public void Add(int database, RespArgs args)
     {
+        if (!feed.Shows(database)) return;
+        lastDatabase = database;
         all = (all.Commands + 1, all.Bytes + BytesOfCommand + args.Length + ((long)args.Count * BytesOfArgument));
         if (all.Bytes <= feed.MaxPageBytes) kept.Add((database, args));
     }
@@ -23,6 +28,7 @@ internal sealed class ScriptTrace(MonitorFeed feed)
     /// <summary>Ends a call, and forgets its commands if it was undone.</summary>
     public void EndCall(bool isUndone)
     {
+        if (!isUndone && all.Commands - Math.Max(kept.Count, beforeCall.Commands) is > 0 and var count) omitted.Add((lastDatabase, count));
         all = beforeCall = isUndone ? beforeCall : all;
         if (kept.Count > all.Commands) kept.RemoveRange(all.Commands, kept.Count - all.Commands);
     }
@@ -31,8 +37,10 @@ internal sealed class ScriptTrace(MonitorFeed feed)
     public void Show()
     {
         foreach ((int database, RespArgs args) in kept) feed.Add(database, "lua", args);
-        if (all.Commands == kept.Count) return;
-        ReadOnlyMemory<byte> rest = Encoding.ASCII.GetBytes($"... ({all.Commands - kept.Count} more commands)");
-        feed.Add(0, "lua", RespArgs.Of(rest));
+        foreach (IGrouping<Scope, int> counts in omitted.GroupBy(static one => Scope.OfDatabase(one.Database), static one => one.Commands))
+        {
+            ReadOnlyMemory<byte> rest = Encoding.ASCII.GetBytes($"... ({counts.Sum()} more commands)");
+            feed.Add(counts.Key.DatabaseOf(0), "lua", RespArgs.Of(rest));
+        }
     }
 }

@@ -99,8 +99,26 @@ internal enum NodeQuestion : byte
     /// <summary>Forgets the slow commands of one application.</summary>
     ResetApplicationSlowLog = 98,
 
+    /// <summary>Like <see cref="ReadMonitor"/>, for one application.</summary>
+    ReadApplicationMonitor = 99,
+
+    /// <summary>Returns the figures of one application for INFO.</summary>
+    ReadApplicationStatistics = 100,
+
+    /// <summary>Like <see cref="ResetStatistics"/>, for one application.</summary>
+    ResetApplicationStatistics = 101,
+
+    /// <summary>Kills the node's long script if it belongs to one application.</summary>
+    KillApplicationScript = 102,
+
+    /// <summary>Forgets the compiled scripts of one application, or those of the ordinary users.</summary>
+    ForgetScripts = 103,
+
     /// <summary>Like <see cref="Top"/>, for one application.</summary>
     ApplicationTop = 104,
+
+    /// <summary>Returns the hits, misses, evictions, expiries and bytes of each application at the node.</summary>
+    ApplicationTraffic = 105,
 
     /// <summary>Returns how many keys of one application, or how many ordinary keys, the node has evicted.</summary>
     CountEvictions = 112,

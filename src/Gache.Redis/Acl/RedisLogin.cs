@@ -86,6 +86,13 @@ internal sealed class RedisLogin(
     /// <summary>Does the same for a subcommand that shows an application only its own part. An application needs no role.</summary>
     public string? ErrorOfRoleUnlessApplication(Rights role) => Application == 0 ? ErrorOfRole(role) : Identify(out _);
 
+    /// <summary>Does the same for a subcommand that changes only the caller's scope. An application's login must be no reader.</summary>
+    public string? ErrorOfRoleOrOwner(Rights role) => !Scope.IsApplication
+        ? ErrorOfRole(role)
+        : Identify(out Grant grant) ?? (grant.User.Rules is not null || grant.For(Rights.Write, []) is not null
+            ? null // ACL rules have allowed the command before it began
+            : RedisErrors.Of(Refused.OfKeys(grant, Rights.Write)).Text);
+
     /// <summary>Finds the present rights of the client.</summary>
     /// <returns>The error if they are not known.</returns>
     public string? Identify(out Grant grant)

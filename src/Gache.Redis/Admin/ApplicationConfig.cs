@@ -8,10 +8,10 @@ using Gache.Store.Settings;
 
 namespace Gache.Redis.Admin;
 
-/// <summary>The settings as an application sees them. It can change only its own keyspace notifications.</summary>
+/// <summary>The settings as an application sees them. It can change only its keyspace notifications, and repeat other values.</summary>
 internal static class ApplicationConfig
 {
-    private const int MaxLetters = 64;
+    private const int MaxValueBytes = 64;
 
     private static readonly SettingRow Events = SettingTable.Of(SettingId.Events);
 
@@ -41,18 +41,24 @@ internal static class ApplicationConfig
     public static async Task SetAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         RespError? error = session.Login.Identify(out Grant grant);
-        KeyEvents events = KeyEvents.None;
-        if ((error ?? Read(args, grant.Name, out events)) is { } wrong)
+        KeyEvents? wanted = null;
+        if ((error ?? Read(session, args, grant.Name, out wanted)) is { } wrong)
         {
             reply.Error(wrong);
             return;
         }
 
         // Spring Session sends this at each start, and the same value needs no write.
-        bool isStored = ApplicationTable.None.After(session.Host.Live.Stored).Find(grant.Application)?.Events == events;
-        if (isStored && session.Host.FindApplication(grant.Application)?.Options.Events == events)
+        bool isStored = ApplicationTable.None.After(session.Host.Live.Stored).Find(grant.Application)?.Events == wanted;
+        if (wanted is not { } events || (isStored && session.Host.FindApplication(grant.Application)?.Options.Events == events))
         {
             reply.Ok();
+            return;
+        }
+
+        if (session.Login.ErrorOfRoleOrOwner(Rights.Admin) is { } refused)
+        {
+            reply.Error(refused);
             return;
         }
 
@@ -63,17 +69,30 @@ internal static class ApplicationConfig
         else reply.Ok();
     }
 
-    private static RespError? Read(in RespArgs args, string application, out KeyEvents events)
+    /// <summary>Reads the names and values. The events are null if the command does not name them. Returns the error, or null.</summary>
+    private static RespError? Read(RedisSession session, in RespArgs args, string user, out KeyEvents? events)
     {
-        events = KeyEvents.None;
+        events = null;
         if (args.Count < 4 || args.Count % 2 != 0) return CommandErrors.WrongCount("CONFIG|SET");
-        if (args.Count > 4 || !args.Is(2, "NOTIFY-KEYSPACE-EVENTS"u8))
-            return $"NOPERM User {application} has no permissions to change this setting: an application can set only {Events.Names[0]}";
+        ConfigRow[] rows = [.. RowsOf(session, ConfigTable.RowsOf(session))];
+        for (int i = 2; i < args.Count; i += 2)
+        {
+            string? value = args.Span(i + 1).Length <= MaxValueBytes ? args.Text(i + 1).Trim() : null;
+            string name = args.Span(i).Length <= MaxValueBytes ? args.Text(i).ToLowerInvariant() : "";
+            if (name == Events.Names[0])
+            {
+                if (events is not null) return ConfigChange.Failed(name, "duplicate parameter");
+                events = value is null ? null : KeyEventLetters.Parse(value);
+                if (events is null) return ConfigChange.Failed(name, SettingTable.WrongEvents);
+                if (events.Value.HasFlag(KeyEvents.Misses)) return ConfigChange.NoMisses;
+            }
+            else if (value is null || !Array.Exists(rows, row => row.Name == name && ConfigChange.AreSame(value, row.Value)))
+            {
+                return $"NOPERM User {user} has no permissions to change this setting: an application can change only {Events.Names[0]}. "
+                    + "The operator changes its limits with gache app set";
+            }
+        }
 
-        if (args.Span(3).Length > MaxLetters || KeyEventLetters.Parse(args.Text(3)) is not { } wanted)
-            return ConfigChange.Failed(Events.Names[0], SettingTable.WrongEvents);
-
-        events = wanted;
-        return wanted.HasFlag(KeyEvents.Misses) ? ConfigChange.NoMisses : null;
+        return null;
     }
 }

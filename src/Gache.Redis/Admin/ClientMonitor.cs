@@ -7,6 +7,7 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
+using Gache.Store;
 using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Admin;
@@ -27,6 +28,7 @@ internal sealed class ClientMonitor
 
     private readonly RedisSession session;
     private readonly TimeProvider time;
+    private readonly Scope scope;
     private readonly bool isOfAllNodes;
     private Dictionary<NodeId, Source> sources = []; // this node has no id here
     private byte[] roundStamp = [];
@@ -36,13 +38,13 @@ internal sealed class ClientMonitor
     private ClientMonitor(RedisSession session)
     {
         (this.session, time, isOfAllNodes) = (session, session.Host.Router.Time, session.TimeForOtherNodes() > TimeSpan.Zero);
-        renewedAt = time.GetTimestamp();
+        (scope, renewedAt) = (session.Login.Scope, time.GetTimestamp());
     }
 
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row => new("MONITOR", CommandGroup.Connection, "", 1, "streams the commands of all clients in real time")
     {
-        Applications = NotForApplications,
+        Applications = ForApplications,
         Traits = CommandTraits.Admin, Needs = Rights.Observe, NeedsInManual = "`--observe`, `--read ''`", Later = BeginAsync,
     };
 
@@ -50,6 +52,14 @@ internal sealed class ClientMonitor
     public Task Round { get; private set; } = Task.CompletedTask;
 
     private bool AreFeedsOn => time.GetElapsedTime(Volatile.Read(ref renewedAt)) < MonitorFeed.Lease - AllNodes.Timeout;
+
+    /// <summary>Lets other nodes read a node's feed.</summary>
+    public static void Serve(RedisHost host)
+    {
+        host.AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position => host.Monitor.Read(Scope.Ordinary, position.Span, host.Router.Time));
+        host.AllNodes.ReplyTo(NodeQuestion.ReadApplicationMonitor, body =>
+            ScopeWire.Read(body) is { } scope ? host.Monitor.Read(scope, body.Span[ScopeWire.Bytes..], host.Router.Time) : default);
+    }
 
     /// <summary>Sends the lines of the completed round, and begins the next. Disconnects a client that is slow or lacks a right.</summary>
     public async Task SendAsync()
@@ -93,7 +103,7 @@ internal sealed class ClientMonitor
     }
 
     private static string? ErrorOfRights(RedisSession session) =>
-        session.Login.Identify(out Grant grant) ?? session.Login.ErrorOfRole(Rights.Observe)
+        session.Login.Identify(out Grant grant) ?? session.Login.ErrorOfRoleUnlessApplication(Rights.Observe)
         ?? (grant.FindForbidden([AclCommand.Find("monitor")!]) is { } lost ? AclDenial.OfCommand(lost.Name).ToError(grant.Name) : null)
         ?? (grant.ForAll(Rights.Read, []) is null
             ? "NOPERM MONITOR shows all keys, so it needs the permission --read '' or the ACL rule %R~*"
@@ -108,14 +118,19 @@ internal sealed class ClientMonitor
             if (session.Monitor != this || !session.Host.Sessions.ContainsKey(session.Id) || session.IsEnding) return;
             if (time.GetElapsedTime(Volatile.Read(ref renewedAt)) < Renewal) continue;
             if (!TryRenew()) break;
-            NodeReply[] pages = await Task.WhenAll(sources.Values.Select(one =>
-                session.Host.AllNodes.AskAsync(one.Peer, NodeQuestion.ReadMonitor, one.Position, AllNodes.Timeout))).ConfigureAwait(false);
+            NodeReply[] pages = await Task.WhenAll(sources.Values.Select(AskAsync)).ConfigureAwait(false);
             if (Array.Exists(pages, static page => page.Fault is null && page.Body.Length < MonitorPosition.Bytes)) break;
         }
 
         // A client that waits in a command first gets its reply. Its next round finds the loss.
         if (session.Connection.WaitsForClient) session.Connection.CutOff(SlowReason.MonitorBuffer);
     }
+
+    /// <summary>An application has a question of its own. Version 0.8.0 would answer the other with the ordinary users' lines.</summary>
+    private Task<NodeReply> AskAsync(Source source) => scope.IsApplication
+        ? session.Host.AllNodes.AskAsync(
+            source.Peer, NodeQuestion.ReadApplicationMonitor, ScopeWire.Encode(scope, source.Position), AllNodes.Timeout)
+        : session.Host.AllNodes.AskAsync(source.Peer, NodeQuestion.ReadMonitor, source.Position, AllNodes.Timeout);
 
     /// <summary>Notes that all feeds are asked now. Returns false if they may have ended before, so that lines are missing.</summary>
     private bool TryRenew()
@@ -130,8 +145,7 @@ internal sealed class ClientMonitor
         await Task.Delay(pause, time).ConfigureAwait(false);
         TryRenew();
         (roundAt, roundStamp) = (time.GetTimestamp(), Encoding.ASCII.GetBytes(MonitorFeed.StampOf(time.GetUtcNow())));
-        AllNodes nodes = session.Host.AllNodes;
-        IEnumerable<ClusterPeer?> others = isOfAllNodes ? nodes.Others() : [];
+        IEnumerable<ClusterPeer?> others = isOfAllNodes ? session.Host.AllNodes.Others() : [];
         Dictionary<NodeId, Source> present = [];
         List<Task> begun = [];
         foreach (ClusterPeer? peer in others.Prepend(null))
@@ -140,7 +154,7 @@ internal sealed class ClientMonitor
             Source source = present[id] = sources.GetValueOrDefault(id) ?? new Source();
             source.Peer = peer;
             if (source.Reading is not null || (source.HasFailed && time.GetElapsedTime(source.AskedAt) < AllNodes.Timeout)) continue;
-            (source.AskedAt, source.Reading) = (roundAt, nodes.AskAsync(peer, NodeQuestion.ReadMonitor, source.Position, AllNodes.Timeout));
+            (source.AskedAt, source.Reading) = (roundAt, AskAsync(source));
             if (!source.HasFailed) begun.Add(source.Reading);
         }
 

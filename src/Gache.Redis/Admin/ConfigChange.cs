@@ -46,10 +46,11 @@ internal sealed class ConfigChange(RedisSession session)
     /// <summary>Returns the error for a wrong value.</summary>
     public static RespError Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
 
-    private static bool IsPresent(ConfigRow row, string value) => row.Setting is null
-        ? value.Equals(row.Value, StringComparison.OrdinalIgnoreCase)
-            || (RedisSize.TryParse(value, out long size) && $"{size}" == row.Value)
-        : value == row.Value;
+    /// <summary>Returns true if a client's value is the one that CONFIG GET shows, in any case and with any unit.</summary>
+    public static bool AreSame(string value, string shown) =>
+        value.Equals(shown, StringComparison.OrdinalIgnoreCase) || (RedisSize.TryParse(value, out long size) && $"{size}" == shown);
+
+    private static bool IsPresent(ConfigRow row, string value) => row.Setting is null ? AreSame(value, row.Value) : value == row.Value;
 
     private static RespError ErrorOfFixed(string name) => new(ErrorKind.UnsupportedSetting, name == "requirepass"
         ? "ERR CONFIG SET cannot change secrets: edit the password file (--requirepass-file) instead. No restart is needed"

@@ -24,7 +24,7 @@ internal static class ServerCommands
         {
             Answer = CommandList.Answer, Later = CommandList.AnswerAsync, WaitsIf = static args => args.Count > 2,
         },
-        Of("CONFIG", "GET pattern… \\| SET name value… \\| RESETSTAT", -2, Only("GET", "SET"),
+        Of("CONFIG", "GET pattern… \\| SET name value… \\| RESETSTAT", -2, ForApplications,
             "returns settings, or changes them for the whole cluster; SET needs `--admin`, and RESETSTAT needs `--operate`",
             CommandTraits.Admin) with
         {
@@ -35,7 +35,7 @@ internal static class ServerCommands
             "returns information about the node; you need `--observe` to see counters, and memory, CPU and key statistics", Dangerous) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) => reply.Bulk(InfoText.Write(session, args)),
-            WaitsIf = static args => InfoText.CountsKeys(args) || EvictionCount.IsWantedBy(args),
+            WaitsIf = static args => InfoText.MayWait(args) || EvictionCount.IsWantedBy(args),
             Later = static (session, args, reply) => EvictionCount.IsWantedBy(args)
                 ? EvictionCount.AnswerAsync(session, reply)
                 : InfoText.AnswerWithKeysAsync(session, args, reply),

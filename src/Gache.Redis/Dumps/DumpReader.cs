@@ -26,7 +26,7 @@ internal sealed class DumpReader(RedisSession session, Scope scope, Permit permi
     public async Task<RespError?> ReadAsync()
     {
         session.IsStandalone = true; // a job that asks one node must not take one shard for the whole
-        RespError? error = scope.IsApplication ? null : await ReadLibrariesAsync().ConfigureAwait(false);
+        RespError? error = await ReadLibrariesAsync().ConfigureAwait(false);
         for (int database = 0; database < Databases.Count && session.Sync == SyncRequest.WholeDump; database++)
         {
             session.Database = scope.DatabaseOf(database);
@@ -38,7 +38,11 @@ internal sealed class DumpReader(RedisSession session, Scope scope, Permit permi
 
     private async Task<RespError?> ReadLibrariesAsync()
     {
-        CommandOperation read = await ScriptLookup.RunAsync(session, StoredLibraries.Reading(withTexts: true)).ConfigureAwait(false);
+        if (ScriptLookup.WithOwnCode.ErrorOfLevel(session, FunctionCommand.Row) is { } tooLow)
+            return tooLow.IsTemporary ? tooLow : null; // an application has no libraries at that level
+
+        Invocation reading = StoredLibraries.Reading(scope, withTexts: true);
+        CommandOperation read = await ScriptLookup.RunAsync(session, reading).ConfigureAwait(false);
         await session.Host.Router.Yield(); // the thread that ran the step must not write files
         if (read.Error is not null) return read.Error;
         RespArgs stored = Replies.ToArgs(read.Result.Value);

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Node.Applications;
 
 namespace Gache.Redis.Metrics;
 
@@ -17,16 +18,20 @@ internal sealed class KeyLookups
     /// <summary>The keys that were not found.</summary>
     public long Misses => Interlocked.Read(ref misses);
 
-    /// <summary>Counts one key.</summary>
-    public void Count(bool isFound) => Interlocked.Increment(ref isFound ? ref hits : ref misses);
+    /// <summary>Counts keys, also for the client's application if it has one.</summary>
+    public void Count(ApplicationCounters? own, bool areFound, long keys = 1)
+    {
+        Interlocked.Add(ref areFound ? ref hits : ref misses, keys);
+        own?.CountLookups(areFound, keys);
+    }
 
     /// <summary>Counts a command by its reply. A reply that does not tell whether the key exists, such as 0, does not count.</summary>
-    public void Count(CommandRow command, in RespArgs args, ReadOnlySpan<byte> reply)
+    public void Count(ApplicationCounters? own, CommandRow command, in RespArgs args, ReadOnlySpan<byte> reply)
     {
         if (reply is [] or [(byte)'-', ..] || !IsLookup(command)) return;
         if (command.Merge == ReplyMerge.None)
         {
-            if (!reply.StartsWith(":0\r"u8)) Interlocked.Increment(ref IsMiss(reply) ? ref misses : ref hits);
+            if (!reply.StartsWith(":0\r"u8)) Count(own, areFound: !IsMiss(reply));
             return;
         }
 
@@ -34,8 +39,8 @@ internal sealed class KeyLookups
         while (!reply.IsEmpty)
             if (Replies.IsNull(Replies.Take(ref reply))) found--;
 
-        Interlocked.Add(ref hits, found);
-        Interlocked.Add(ref misses, args.Count - 1 - found);
+        Count(own, areFound: true, found);
+        Count(own, areFound: false, args.Count - 1 - found);
     }
 
     private static bool IsLookup(CommandRow command) => command.IsOnValues && (!command.IsWrite || command.Has(CommandTraits.Lookup));

@@ -4,17 +4,19 @@ using Gache.Commands;
 
 namespace Gache.Redis.Metrics;
 
-/// <summary>Counts commands, errors and bytes for INFO and the metrics page. Counting takes no lock and allocates nothing.</summary>
+/// <summary>Counts commands, errors and bytes for INFO and the metrics page. Counting takes no lock.</summary>
+/// <remarks>Each application has such counters, too. They are in pages, so that one with few commands takes little memory.</remarks>
 internal sealed class RedisCounters
 {
     /// <summary>The most kinds of errors that are told apart, because a script can make up new ones (P10). Others count as ERR.</summary>
     public const int MaxErrorCodes = 128;
 
+    private const int CommandsOfPage = 8;
     private const int LongestErrorCode = 32;
     private const long BetweenSamplesMilliseconds = 500;
 
-    private readonly CommandCounts[] commands = new CommandCounts[RedisCommands.All.Count + 1]; // the last is for unknown commands
-    private readonly ConcurrentDictionary<string, long[]> errors = new(StringComparer.Ordinal);
+    private readonly CommandCounts[]?[] pages = new CommandCounts[(RedisCommands.All.Count / CommandsOfPage) + 1][];
+    private readonly ConcurrentDictionary<string, long[]> errors = new(concurrencyLevel: 1, capacity: 1, StringComparer.Ordinal);
     private readonly Lock sampling = new();
     private (long AtMilliseconds, long Calls, long PerSecond) sample;
     private long bytesIn;
@@ -45,7 +47,10 @@ internal sealed class RedisCounters
     /// <param name="isProbe">True if the client expects the error (<see cref="Probes"/>). INFO counts it like others, as in Redis.</param>
     public void Count(RedisCommand? command, RespError? error, long microseconds, bool isProbe = false)
     {
-        ref CommandCounts counts = ref commands[command?.Index ?? commands.Length - 1];
+        uint at = (uint)(command?.Index ?? RedisCommands.All.Count); // the last is for unknown commands
+        ref CommandCounts[]? page = ref pages[at / CommandsOfPage];
+        if (page is null) Interlocked.CompareExchange(ref page, new CommandCounts[CommandsOfPage], null);
+        ref CommandCounts counts = ref page[at % CommandsOfPage];
         if (error is not null) Interlocked.Increment(ref isProbe ? ref counts.FailedProbes : ref counts.OtherErrors);
         if (error is not null && CountError(error))
         {
@@ -73,7 +78,7 @@ internal sealed class RedisCounters
     }
 
     /// <summary>Returns the counters of a command.</summary>
-    public CommandCounts Of(RedisCommand command) => commands[command.Index];
+    public CommandCounts Of(RedisCommand command) => At(command.Index);
 
     /// <summary>Returns the commands a second since this was last asked. No timer runs for it, so that an idle node stays idle.</summary>
     /// <param name="uptimeMilliseconds">The time since counting began.</param>
@@ -90,12 +95,12 @@ internal sealed class RedisCounters
     /// <summary>Returns the counters of the metrics page that are not zero.</summary>
     public IEnumerable<Measurement<long>> Read()
     {
-        for (int at = 0; at < commands.Length; at++)
+        for (int at = 0; at <= RedisCommands.All.Count; at++)
         {
             string name = at < RedisCommands.All.Count ? RedisCommands.All[at].Name.ToLowerInvariant() : "other";
-            if (commands[at].Done is var good and > 0) yield return Of(good, name, "ok");
-            if (commands[at].OtherErrors is var bad and > 0) yield return Of(bad, name, "error");
-            if (commands[at].FailedProbes is var expected and > 0) yield return Of(expected, name, "probe");
+            if (At(at).Done is var good and > 0) yield return Of(good, name, "ok");
+            if (At(at).OtherErrors is var bad and > 0) yield return Of(bad, name, "error");
+            if (At(at).FailedProbes is var expected and > 0) yield return Of(expected, name, "probe");
         }
     }
 
@@ -108,6 +113,8 @@ internal sealed class RedisCounters
 
     private static Measurement<long> Of(long count, string command, string result) =>
         new(count, new KeyValuePair<string, object?>("command", command), new KeyValuePair<string, object?>("result", result));
+
+    private CommandCounts At(int index) => pages[index / CommandsOfPage]?[index % CommandsOfPage] ?? default;
 
     /// <summary>Counts an error. Returns true if it says that the command was not executed.</summary>
     private bool CountError(RespError error)
@@ -146,4 +153,7 @@ internal struct CommandCounts
 
     /// <summary>How often it was executed.</summary>
     public readonly long Calls => Done + Failed;
+
+    /// <summary>True if a client has sent it.</summary>
+    public readonly bool IsUsed => Calls + Rejected > 0;
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using Gache.Node.Access;
-using Gache.Node.Applications;
 using Gache.Node.Commands;
 
 namespace Gache.Redis.Metrics;
@@ -31,28 +30,5 @@ internal static class RedisMetrics
             "gache.redis.second_password_clients",
             () => host.Sessions.Count(static one => one.Value.Login.Password == PasswordLine.Second),
             null, "connections that logged in with the second password in --requirepass-file");
-        AddApplications(meter, host);
-    }
-
-    private static void AddApplications(Meter meter, RedisHost host)
-    {
-        meter.CreateObservableGauge("gache.app.memory", () => Measure(static (_, used) => used.Bytes), "By",
-            "memory of an application's keys in this shard");
-        meter.CreateObservableGauge("gache.app.quota", () => Measure(static (one, _) => one.Options.MaxBytes), "By",
-            "an application's memory quota in each shard; 0 for none");
-        meter.CreateObservableGauge("gache.app.keys", () => Measure(static (_, used) => used.Keys), null,
-            "number of an application's keys in this shard");
-        meter.CreateObservableGauge("gache.app.connections", () => Measure(static (_, used) => used.Connections), null,
-            "number of an application's connections to this node");
-        meter.CreateObservableCounter("gache.app.calls", () => Measure(static (_, used) => used.Calls), null,
-            "commands of an application at this node");
-        meter.CreateObservableCounter("gache.app.refusals", () => Measure(static (_, used) => used.Refusals), null,
-            "commands and logins of an application that were refused for a permission or a limit");
-        meter.CreateObservableCounter("gache.app.run_time", () => Measure(static (_, used) => used.Microseconds / 1e6), "s",
-            "total time for which an application's commands have run");
-
-        IEnumerable<Measurement<T>> Measure<T>(Func<Application, ApplicationFigures, T> read)
-            where T : struct => (host.Access?.Rules?.Document.Applications ?? []).Select(one =>
-                new Measurement<T>(read(one, host.Node.Usage.Here(one.Id)), new KeyValuePair<string, object?>("app", one.Name)));
     }
 }

@@ -6,7 +6,6 @@ using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Rdb;
 using Gache.Replication.Node;
-using static Gache.Redis.Acl.ApplicationUse;
 
 namespace Gache.Redis.Scripts;
 
@@ -18,9 +17,9 @@ internal static class FunctionCommand
 
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row { get; } = new(
-        "FUNCTION", CommandGroup.Scripts, Syntax, -2, "manages the cluster's [function libraries](scripts.md#functions)")
+        "FUNCTION", CommandGroup.Scripts, Syntax, -2, "manages [function libraries](scripts.md#functions)")
     {
-        Applications = NotForApplications,
+        Applications = ScriptLookup.WithOwnCode,
         Access = KeyAccess.Write,
         AccessOf = static args => IsChange(args) ? KeyAccess.Write : KeyAccess.None,
         NeedsInManual = "[the permissions of the subcommand](scripts.md#functions)",
@@ -35,7 +34,7 @@ internal static class FunctionCommand
         if (IsChange(args) && !HasRight(session, KeyAccess.ReadWrite, reply)) return Task.CompletedTask;
         if (args.Is(1, "LOAD"u8) && args.Count > 2) return LoadAsync(session, args, reply);
         if (args.Is(1, "DELETE"u8) && args.Count == 3)
-            return ChangeAsync(session, StoredLibraries.Dropping(args[2], mayBeGone: Repeats(session)), reply);
+            return ChangeAsync(session, StoredLibraries.Dropping(session.Login.Scope, args[2], mayBeGone: Repeats(session)), reply);
 
         if (args.Is(1, "LIST"u8)) return ListAsync(session, args, reply);
         if (args.Is(1, "DUMP"u8) && args.Count == 2) return DumpAsync(session, reply);
@@ -134,7 +133,7 @@ internal static class FunctionCommand
         }
 
         string? name = repliesName ? entries[0].Name : null;
-        await ChangeAsync(session, StoredLibraries.Keeping(policy, entries, texts), reply, name).ConfigureAwait(false);
+        await ChangeAsync(session, StoredLibraries.Keeping(session.Login.Scope, policy, entries, texts), reply, name).ConfigureAwait(false);
     }
 
     private static async Task ChangeAsync(RedisSession session, Invocation change, RespWriter reply, string? name = null)
@@ -152,7 +151,8 @@ internal static class FunctionCommand
     private static async Task<RespArgs?> ReadAsync(RedisSession session, bool withTexts, RespWriter reply)
     {
         if (withTexts && !HasRight(session, KeyAccess.Read, reply)) return null;
-        CommandOperation read = await ScriptLookup.RunAsync(session, StoredLibraries.Reading(withTexts)).ConfigureAwait(false);
+        Invocation reading = StoredLibraries.Reading(session.Login.Scope, withTexts);
+        CommandOperation read = await ScriptLookup.RunAsync(session, reading).ConfigureAwait(false);
         await session.Host.Router.Yield(); // the reply may be large
         if (read.Error is null) return Replies.ToArgs(read.Result.Value);
         reply.Error(read.Error);

@@ -4,6 +4,7 @@ using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
+using Gache.Store;
 using static Gache.Redis.Acl.ApplicationUse;
 using static Gache.Redis.Scripts.ScriptLookup;
 
@@ -17,9 +18,21 @@ internal static class ScriptCommand
         "SCRIPT", CommandGroup.Scripts, "LOAD script \\| EXISTS sha1… \\| FLUSH \\| KILL", -2,
         "loads a script on all nodes, checks whether scripts exist, or kills a running script; FLUSH and KILL need `--admin`")
     {
-        Applications = Only("LOAD", "EXISTS"),
+        Applications = ForApplications,
         Later = AnswerAsync,
     };
+
+    /// <summary>Lets other nodes kill an application's script, and flush the compiled scripts.</summary>
+    public static void Serve(RedisHost host)
+    {
+        host.AllNodes.ReplyTo(NodeQuestion.KillApplicationScript, body =>
+            new[] { ScopeWire.Read(body) is { } scope && host.LongScript.TryKill(scope) ? (byte)1 : (byte)0 });
+        host.AllNodes.ReplyTo(NodeQuestion.ForgetScripts, body =>
+        {
+            if (ScopeWire.Read(body) is { } scope) host.Scripts.Clear(scope);
+            return default;
+        });
+    }
 
     private static Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
@@ -33,17 +46,30 @@ internal static class ScriptCommand
         return Task.CompletedTask;
     }
 
-    /// <summary>Asks leaders and followers. A client that sees a cluster means only the shard of this node, as in Redis.</summary>
+    /// <summary>Answers KILL. An application stops only its own script, and an administrator that of any scope.</summary>
     public static async Task KillAsync(RedisSession session, RespWriter reply)
+    {
+        if (session.Login.ErrorOfRoleOrOwner(Rights.Admin) is { } refused) reply.Error(refused);
+        else if (await TryKillAsync(session).ConfigureAwait(false)) reply.Ok();
+        else reply.Error("NOTBUSY No scripts in execution right now.");
+    }
+
+    /// <summary>Asks leaders and followers. A client that sees a cluster means only the shard of this node, as in Redis.</summary>
+    private static async Task<bool> TryKillAsync(RedisSession session)
     {
         session.Login.Identify(out Grant grant);
         RedisHost host = session.Host;
+        if (grant.Scope.IsApplication)
+        {
+            NodeReply[] replies =
+                await host.AllNodes.AskAsync(NodeQuestion.KillApplicationScript, ScopeWire.Encode(grant.Scope)).ConfigureAwait(false);
+            return Array.Exists(replies, static one => one.Body.Span is [1]);
+        }
+
         bool isOfAllShards = !session.SeesCluster(grant) || host.OnlyForwards;
         IEnumerable<ClusterPeer> members = host.Router.OtherMembers().Select(static one => one.Peer)
             .Where(peer => isOfAllShards || (host.Shard is { } own && Router.IsOfOwnShard(peer, own.Status)));
-        if (grant.ForCommand(Rights.Admin) is null) reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)));
-        else if (await KillHandler.KillAsync(host.LongScript, host.Router, members).ConfigureAwait(false)) reply.Ok();
-        else reply.Error("NOTBUSY No scripts in execution right now.");
+        return await KillHandler.KillAsync(host.LongScript, host.Router, members).ConfigureAwait(false);
     }
 
     private static async Task LoadAsync(RedisSession session, ReadOnlyMemory<byte> text, RespWriter reply)
@@ -57,7 +83,7 @@ internal static class ScriptCommand
 
         // If it cannot be stored, other nodes answer NOSCRIPT. Clients know that from a Redis that has restarted.
         session.Login.Identify(out Grant grant);
-        Invocation keeping = StoredScripts.Keeping(script, session.Application);
+        Invocation keeping = StoredScripts.Keeping(session.Login.Scope, script);
         if (grant.KeyRights.Write.Count > 0) await RunAsync(session, keeping).ConfigureAwait(false);
         reply.Bulk(script.Hash);
     }
@@ -65,9 +91,10 @@ internal static class ScriptCommand
     private static async Task FindAllAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         byte[][] hashes = [.. Enumerable.Range(2, args.Count - 2).Select(i => Lower(args.Span(i)))];
-        bool[] areHere = [.. hashes.Select(hash => session.Host.Scripts.Find(hash) is not null)];
+        Scope scope = session.Login.Scope;
+        bool[] areHere = [.. hashes.Select(hash => session.Host.Scripts.Find(scope, hash) is not null)];
         CommandOperation? asked =
-            areHere.Contains(false) ? await RunAsync(session, StoredScripts.Asking(hashes)).ConfigureAwait(false) : null;
+            areHere.Contains(false) ? await RunAsync(session, StoredScripts.Asking(scope, hashes)).ConfigureAwait(false) : null;
         ReadOnlySpan<byte> stored = asked is { Error: null } ? asked.Result.Value.Span : default;
         if (!stored.IsEmpty) Replies.TakeHead(ref stored);
         reply.Array(hashes.Length);
@@ -76,16 +103,18 @@ internal static class ScriptCommand
 
     private static async Task FlushAsync(RedisSession session, RespWriter reply)
     {
-        session.Login.Identify(out Grant grant);
-        bool isAdmin = grant.ForCommand(Rights.Admin) is not null;
-        CommandOperation? step = isAdmin ? await RunAsync(session, StoredScripts.Clearing()).ConfigureAwait(false) : null;
-        if (step is not { Error: null })
+        Scope scope = session.Login.Scope;
+        RespError? refused = session.Login.ErrorOfRoleOrOwner(Rights.Admin)
+            ?? WithOwnCode.ErrorOfLevel(session, Row with { Name = "SCRIPT FLUSH" });
+        CommandOperation? step = refused is null ? await RunAsync(session, StoredScripts.Clearing(scope)).ConfigureAwait(false) : null;
+        if ((refused ?? step!.Error) is { } error)
         {
-            reply.Error(step?.Error ?? RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)), step is { IsUnknown: true });
+            reply.Error(error, step is { IsUnknown: true });
             return;
         }
 
-        session.Host.Scripts.Clear();
+        await session.Host.AllNodes
+            .AskAsync(NodeQuestion.ForgetScripts, ScopeWire.Encode(scope), session.TimeForOtherNodes()).ConfigureAwait(false);
         reply.Ok();
     }
 }

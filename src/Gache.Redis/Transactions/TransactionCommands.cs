@@ -210,7 +210,7 @@ internal static class TransactionCommands
             if (IsForShard(call)) place++;
             CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: next) : CommandOutcome.OfError(error);
             if (error is null && !IsForShard(call)) session.ShowToMonitors(command, call.Args, call.Database);
-            session.Host.EndedInTransaction(call, outcome);
+            session.Host.EndedInTransaction(session, call, outcome);
         }
     }
 

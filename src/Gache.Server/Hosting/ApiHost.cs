@@ -44,6 +44,7 @@ internal sealed class ApiHost : IAsyncDisposable
         this.clients = clients;
         this.meter = meter;
         page.Histograms = new NodeMetrics(meter, settings.Version, parts, () => ClusterFigures, counters).Histograms;
+        page.Applications = new ApplicationMetrics(parts);
         if (parts.AccessLog is { } log) AccessMetrics.AddTo(meter, parts.Logins, log);
     }
 

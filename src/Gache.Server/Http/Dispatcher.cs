@@ -230,7 +230,7 @@ internal sealed partial class Dispatcher
             case InitEndpoint.Path: return init.AnswerAsync(context, node.Shard);
             case RestoreEndpoint.Path or RestoreEndpoint.CommitPath:
                 return restore.AnswerAsync(context, node.Shard, target.Path, target.Query);
-            case "/metrics": return metrics.AnswerAsync(context);
+            case "/metrics": return metrics.AnswerAsync(context, grant.Scope);
             case TopPage.Path: return top.AnswerAsync(context, grant, Judged(permit), target.Query);
             case "/openapi.json": return openApi.AnswerAsync(context);
             case "/docs": return docs.AnswerAsync(context);

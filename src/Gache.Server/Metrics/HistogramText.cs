@@ -12,13 +12,14 @@ internal static class HistogramText
 {
     private const string End = "# EOF\n"; // the last line of OpenMetrics; a comment in Prometheus' older format
 
-    /// <summary>Appends histograms to the text of the exporter.</summary>
-    public static byte[] Append(ReadOnlySpan<byte> exported, IEnumerable<NamedHistogram> histograms)
+    /// <summary>Appends histograms and further lines to the text of the exporter.</summary>
+    public static byte[] Append(ReadOnlySpan<byte> exported, IEnumerable<NamedHistogram> histograms, string lines = "")
     {
         string text = Encoding.UTF8.GetString(exported);
         bool hasEnd = text.EndsWith(End, StringComparison.Ordinal);
         var whole = new StringBuilder(text, 0, hasEnd ? text.Length - End.Length : text.Length, text.Length + 16 * 1024);
         foreach (NamedHistogram histogram in histograms) Write(whole, histogram);
+        whole.Append(lines);
         if (hasEnd) whole.Append(End);
         return Encoding.UTF8.GetBytes(whole.ToString());
     }

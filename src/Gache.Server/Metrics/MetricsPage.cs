@@ -1,5 +1,7 @@
 using System.Diagnostics.Metrics;
+using System.Text;
 using Gache.Server.Http;
+using Gache.Store;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 
@@ -8,6 +10,8 @@ namespace Gache.Server.Metrics;
 /// <summary><c>/metrics</c>: sends the metrics. Only this file uses the Prometheus exporter, which is a beta package.</summary>
 internal sealed class MetricsPage(IApplicationBuilder app)
 {
+    private const string OlderFormat = "text/plain; charset=utf-8; version=0.0.4";
+
     // The most series of one name, such as the methods and statuses of answers. The library reserves memory for all of them: by default 2,000 for each name, 6 MB in all.
     private static readonly MetricStreamConfiguration Series = new() { CardinalityLimit = 256 };
 
@@ -15,6 +19,9 @@ internal sealed class MetricsPage(IApplicationBuilder app)
 
     /// <summary>Returns the histograms, which are shown in addition to the figures of the meter.</summary>
     public Func<IEnumerable<NamedHistogram>> Histograms { get; set; } = static () => [];
+
+    /// <summary>Writes the metrics of applications; null until the node has its parts.</summary>
+    public ApplicationMetrics? Applications { get; set; }
 
     /// <summary>Registers the exporter for one meter. Other meters of the process are left out, also those of the same name: each host shows its own figures.</summary>
     public static void AddTo(IServiceCollection services, string version, Meter meter) => services.AddOpenTelemetry()
@@ -24,8 +31,10 @@ internal sealed class MetricsPage(IApplicationBuilder app)
             // With the exporter's cache, a page would show old counters beside new histograms.
             .AddPrometheusExporter(static exporter => exporter.ScrapeResponseCacheDurationMilliseconds = 0));
 
-    /// <summary>Sends the metrics.</summary>
-    public Task AnswerAsync(HttpContext context) => Page.RefuseUnlessRead(context) ?? SendAsync(context);
+    /// <summary>Sends the metrics. An application gets only its own (P13).</summary>
+    public Task AnswerAsync(HttpContext context, Scope scope) => Page.RefuseUnlessRead(context) ?? (scope.IsApplication
+        ? Page.SendAsync(context, OlderFormat, Encoding.UTF8.GetBytes(Applications?.Write(scope, isOpenMetrics: false) ?? ""))
+        : SendAsync(context));
 
     private async Task SendAsync(HttpContext context)
     {
@@ -43,7 +52,9 @@ internal sealed class MetricsPage(IApplicationBuilder app)
             response.Body = client;
         }
 
-        byte[] whole = HistogramText.Append(exported.GetBuffer().AsSpan(0, (int)exported.Length), Histograms());
+        bool isOpenMetrics = response.ContentType?.Contains("openmetrics", StringComparison.Ordinal) is true;
+        string applications = Applications?.Write(Scope.All, isOpenMetrics) ?? "";
+        byte[] whole = HistogramText.Append(exported.GetBuffer().AsSpan(0, (int)exported.Length), Histograms(), applications);
         await Page.SendAsync(context, response.Headers.ContentType, whole).ConfigureAwait(false);
     }
 }

@@ -31,6 +31,9 @@ public static class FeatureGates
     /// <summary>A new application has all its keys in one slot. A peer without this takes them for gache's own keys.</summary>
     public const uint OneSlotApplications = 11;
 
+    /// <summary>An application has its own stored scripts and libraries. A peer without this would use those of ordinary users.</summary>
+    public const uint OwnCode = 11;
+
     /// <summary>A node asks for a turn before it changes the users. A peer without this does not know the question.</summary>
     public const uint ChangeTurns = 11;
 

@@ -99,6 +99,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public override bool HasOpaqueStrings => store.FeatureLevel >= Commands.FeatureGates.OpaqueStrings;
 
     /// <inheritdoc/>
+    public override bool HasOwnCode => store.FeatureLevel >= Commands.FeatureGates.OwnCode;
+
+    /// <inheritdoc/>
     public override long WorkLeft => maxWork - (work - workBefore);
 
     /// <summary>The read from disk for which the last command got <see cref="CommandEnd.EntryFull"/>; null if there is none.</summary>

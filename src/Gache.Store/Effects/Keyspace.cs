@@ -34,6 +34,9 @@ public abstract class Keyspace
     /// <summary>False below <see cref="Commands.FeatureGates.OpaqueStrings"/>. Some strings become a hash or a list there.</summary>
     public abstract bool HasOpaqueStrings { get; }
 
+    /// <summary>False below <see cref="Commands.FeatureGates.OwnCode"/>. All scopes share their stored scripts there.</summary>
+    public abstract bool HasOwnCode { get; }
+
     /// <summary>True if a command may store long members of sorted sets with labels.</summary>
     public virtual bool LabelsLongMembers => false;
 

@@ -21,6 +21,7 @@ public sealed class MassDeletions
         if (EffectsEntry.TryOpen(command, out EffectsEntry effects)) return effects.IsFlush ? FlushOf(effects) : DropOf(effects, command);
         if ((CommandKind)command[0] != CommandKind.DeleteRange) return null;
         DeleteRangeCommand slice = DeleteRangeCommand.Parse(Command.WithoutTag(command)[Command.HeadBytes..])!;
+        if (slice.Prefix.Span.StartsWith(ReservedKeys.Code)) return null; // it ends the removal of an application
         ulong prefix = XxHash3.HashToUInt64(slice.Prefix.Span);
         ulong time = Command.TimeOf(command);
         bool continues = lastSlices.TryGetValue(prefix, out var last)

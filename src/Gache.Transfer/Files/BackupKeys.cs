@@ -25,7 +25,6 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
 
     private const int MaxNamedApplications = 10;
 
-    private static readonly int FunctionsSlot = Slot.Of(ReservedKeys.Functions);
     private static readonly int IndexesSlot = Slot.Of(ReservedKeys.IndexCatalog);
     private static readonly int AccessSlot = Slot.Of(ReservedKeys.Access);
 
@@ -178,7 +177,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
         Scope scope = selection.Application is { } name ? Scope.Of(FindApplication(name, copies)) : Scope.Ordinary;
         checkAge(CountOverdue(selection, scope));
         SlotSet wanted = slots.GetValueOrDefault(scope) ?? new SlotSet();
-        wanted.Add(FunctionsSlot);
+        wanted.Add(StoredLibraries.SlotOf(scope));
         wanted.Add(IndexesSlot);
         BackupReader backup = Open();
         var age = new BackupAge(backup.Begun, clock.GetUtcNow(), countsDowntime);
@@ -186,7 +185,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
         foreach ((KeyValueStore store, int slot) in LoadSlots(backup, Only(copies, wanted.Contains), ScratchSpace.Temporary, age))
         {
             var keys = new SlotKeys(store, slot, now);
-            if (slot == FunctionsSlot && !scope.IsApplication) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
+            if (slot == StoredLibraries.SlotOf(scope)) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context, scope));
             if (slot == IndexesSlot)
                 Indexes = StoredCatalog.Empty.UpdatedTo(keys.Context.Stored.Find(ReservedKeys.IndexCatalog.ToArray()).Value).Catalog;
             foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection, scope))

@@ -20,9 +20,6 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     public const string DowntimeNeedsBackup = "--count-downtime applies only to a gache backup. Keys from other sources always "
         + "keep their expiry dates";
 
-    /// <summary>The warning for a source with functions.</summary>
-    public const string NoFunctionsWithApp = "the source's functions are not imported, because applications have none";
-
     private const string ApplicationNeedsBackup =
         "this file is not a gache backup, so it has no applications. Remove --from-app; --app names the target";
 
@@ -174,7 +171,6 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     private void TakeLibraries(List<byte[]> libraries, KeySelection selection)
     {
         if (selection.HasFunctions) Libraries = libraries;
-        else if (libraries.Count > 0 && selection.Application is not null) report.Warn(NoFunctionsWithApp);
         else if (libraries.Count > 0)
             report.Warn("the source's functions are not imported, because --prefix or --db limits the import to some keys");
     }

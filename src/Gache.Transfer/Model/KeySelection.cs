@@ -11,8 +11,8 @@ internal sealed record KeySelection(byte[] Prefix, int? Database)
     /// <summary>True if the user wants none of the keys that applications have in the source.</summary>
     public bool OmitsApplications { get; init; }
 
-    /// <summary>True if functions go with the keys. Applications have none.</summary>
-    public bool HasFunctions => this is { Prefix: [], Database: null, Application: null };
+    /// <summary>True if functions go with the keys.</summary>
+    public bool HasFunctions => this is { Prefix: [], Database: null };
 
     /// <summary>True if some of the keys may be in a search index.</summary>
     public bool MayHaveIndexes => this is { Database: null or 0, Application: null };

@@ -19,9 +19,9 @@ public sealed class ApplicationTests
             .SelectMany(row => row.SubcommandNames.DefaultIfEmpty(row.Name)
                 .Where(name => row.Applications.ErrorOf(row, ArgsOf(name), "shop") is not null))
             .Select(name => name.StartsWith("FT.", StringComparison.Ordinal) ? "FT" : name.Split('|')[0] is var parent
-                && parent is "ACL" or "FUNCTION" ? parent : name);
+                && parent is "ACL" ? parent : name);
         Assert.Equal(
-            "ACL CONFIG|RESETSTAT FCALL FCALL_RO FT FUNCTION MONITOR SCRIPT|FLUSH SCRIPT|KILL",
+            "ACL FT",
             string.Join(' ', closed.Distinct().Order(StringComparer.Ordinal)));
 
         static byte[] Bytes(string text) => Encoding.ASCII.GetBytes(text);
@@ -49,10 +49,7 @@ public sealed class ApplicationTests
             MSET a 1 b 2 c 3 d 4 => OK
             DBSIZE => :4
             SCRIPT LOAD return(7) => "
-            SCRIPT FLUSH => -NOPERM
-            MONITOR => -NOPERM
             ACL LIST => -NOPERM
-            FCALL f 0 => -NOPERM
             FT._LIST => -NOPERM
             CLIENT MAINT_NOTIFICATIONS ON => -ERR unknown subcommand
             CONFIG SET timeout 1 => -NOPERM

@@ -123,19 +123,6 @@ public sealed class LimitTests
             Enumerable.Range(batch * 500, 500).SelectMany(static id => new[] { $"{id}", "1" });
     }
 
-    [Fact]
-    public async Task An_application_keeps_only_its_newest_scripts_stored()
-    {
-        await using ApplicationCluster cluster = await StartAsync();
-        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", $$"""{"memoryBytes":{{QuotaBytes}}}"""));
-        RespClient root = await cluster.LogInAsync(0, "root"), elsewhere = await cluster.LogInAsync(1, "root");
-        List<string> hashes = [await root.AskAsync("SCRIPT", "LOAD", "return 'of a user'")];
-        for (int i = 0; i < 7; i++) hashes.Add(await shop.AskAsync("SCRIPT", "LOAD", $"return {i} --{new string('c', 100_000)}"));
-
-        string stored = await elsewhere.AskAsync(["SCRIPT", "EXISTS", .. hashes.Select(static hash => hash.Trim('"'))]);
-        Assert.Equal("[:1 :0 :0 :1 :1 :1 :1 :1]", stored);
-    }
-
     [Theory]
     [InlineData("cache:", "noeviction")]
     [InlineData("volatile-lru", "volatile-lru")]

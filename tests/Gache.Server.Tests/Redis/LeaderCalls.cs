@@ -69,9 +69,10 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         {
             done(new CallResult(CallOutcome.Answered, "\u0001\n"u8.ToArray(), "")); // this leader has no follower that reads
         }
-        else if (kind == CallKind.Question && body.Span is [(byte)NodeQuestion.ReadSlowLog or (byte)NodeQuestion.ResetSlowLog, ..])
+        else if (kind == CallKind.Question && (NodeQuestion)body.Span[0]
+            is NodeQuestion.ReadSlowLog or NodeQuestion.ResetSlowLog or NodeQuestion.ForgetScripts)
         {
-            done(new CallResult(CallOutcome.Answered, default, "")); // this leader has no slow log of its own
+            done(new CallResult(CallOutcome.Answered, default, "")); // this leader has no slow log and no clients of its own
         }
         else if (Interlocked.Increment(ref count) <= answered)
         {

@@ -7,6 +7,7 @@ using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Server.Tests.Access;
+using Gache.Store;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -104,7 +105,7 @@ public sealed partial class MonitorTests
         int reads = 0;
         server.Server.AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position =>
         {
-            ReadOnlyMemory<byte> page = feed.Read(position.Span, clock);
+            ReadOnlyMemory<byte> page = feed.Read(Scope.Ordinary, position.Span, clock);
             Interlocked.Increment(ref reads);
             return page;
         });
@@ -126,11 +127,11 @@ public sealed partial class MonitorTests
     {
         (var memory, var clock) = (new ByteBudget(1 << 20), new HastyClock());
         var feed = new MonitorFeed(memory);
-        ReadOnlyMemory<byte> page = feed.Read([], clock);
+        ReadOnlyMemory<byte> page = feed.Read(Scope.Ordinary, [], clock);
         for (int added = 0, seen = 0; added < 1_000;)
         {
             for (int i = 0; i < 100; i++) feed.Add(0, $"{added++}", RespArgs.Of(new byte[250].AsMemory()));
-            while ((page = feed.Read(page.Span, clock)).Length > MonitorPosition.Bytes)
+            while ((page = feed.Read(Scope.Ordinary, page.Span, clock)).Length > MonitorPosition.Bytes)
             {
                 foreach (string line in Encoding.ASCII.GetString(page.Span[MonitorPosition.Bytes..^2]).Split("\r\n"))
                     Assert.Equal($"+0000000000.000000 [0 {seen++}] \"{string.Concat(Enumerable.Repeat(@"\x00", 250))}\"", line);

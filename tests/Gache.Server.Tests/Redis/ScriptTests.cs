@@ -1,6 +1,7 @@
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Server.Tests.Access;
+using Gache.Store;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -123,7 +124,7 @@ public sealed class ScriptTests
         using RespClient client = await node.ConnectAsync();
         Assert.StartsWith("-NOSCRIPT", await client.AskLineAsync($"EVALSHA {HashOfCount} 1 k"), StringComparison.Ordinal);
         Assert.Equal($"\"{HashOfCount}\"", await client.AskAsync("SCRIPT", "LOAD", Count));
-        node.Node.Host.Parts.Commands.Scripts.Clear();
+        node.Node.Host.Parts.Commands.Scripts.Clear(Scope.All);
         Assert.Equal("[:1 :0]", await client.AskLineAsync($"SCRIPT EXISTS {HashOfCount} {new string('0', 40)}"));
         Assert.Equal(":1", await client.AskLineAsync($"EVALSHA {HashOfCount.ToUpperInvariant()} 1 k"));
         Assert.Equal(":1", await client.AskLineAsync($"EVALSHA {HashOfCount} 1 a"));

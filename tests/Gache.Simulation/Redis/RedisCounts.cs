@@ -32,6 +32,9 @@ internal static class RedisCounts
     /// <summary>An application has looked for a key that it had written.</summary>
     public const string ApplicationChecks = "keys of applications that were checked";
 
+    /// <summary>An application has called its own function.</summary>
+    public const string ApplicationFunctions = "functions of applications that were called";
+
     /// <summary>A write was refused for the quota of its application.</summary>
     public const string QuotaRefusals = "writes that met a quota";
     public const string SettingChanges = "changes by CONFIG SET that were checked at once";

@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Commands;
 using Gache.Simulation.Nodes;
+using Gache.Store;
 
 namespace Gache.Simulation.Redis;
 
@@ -112,16 +113,17 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess nod
     }
 
     /// <summary>Splits a line, and replaces the name of a script by its text, or by its hash after the node has loaded it.</summary>
-    /// <remarks><c>FUNCTION LOAD</c> gets the text of the sample library as its last argument.</remarks>
+    /// <remarks><c>FUNCTION LOAD</c> gets the text of the sample library as its last argument, or that of a named application.</remarks>
     private RespArgs Encode(string line)
     {
         string[] parts = line.Split(' ');
+        if (parts is ["FUNCTION", "LOAD", "REPLACE", var owner]) return ArgsOf([.. parts[..^1], TenantCode.LibraryOf(owner)]);
         if (parts is ["FUNCTION", "LOAD", ..]) return ArgsOf([.. parts, Encoding.ASCII.GetString(SampleScripts.Library.Text)]);
         if (CommandTable.Find(Encoding.ASCII.GetBytes(parts[0])) is not { Script: ScriptArgument.Text or ScriptArgument.Hash } row)
             return ArgsOf(parts);
 
         byte[] text = SampleScripts.Named(parts[1]).Text;
-        parts[1] = Encoding.ASCII.GetString(row.Script == ScriptArgument.Text ? text : node.Host.Scripts.Load(text).Hash);
+        parts[1] = Encoding.ASCII.GetString(row.Script == ScriptArgument.Text ? text : node.Host.Scripts.Load(Scope.Ordinary, text).Hash);
         return ArgsOf(parts);
     }
 

@@ -16,6 +16,7 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
     private const int OrdinaryDatabase = 2; // no other workload flushes it
 
     private readonly Tenant[] tenants = [new("shop"), new("blog")];
+    private readonly TenantCode code = new(redis, random);
 
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
@@ -87,6 +88,7 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
             if (exists.Number != 1) redis.World.Fail(new("an application lost a key", $"{tenant.Name} lacks {key}"));
         }
 
+        if (random.Chance(0.4)) await code.UseAsync(tenant.Name, own, ordinary).ConfigureAwait(false);
         if (!random.Chance(0.15)) return;
         RedisReply flush = (await own.SendAsync(random.Pick(["FLUSHDB", "FLUSHALL"])).ConfigureAwait(false))[0];
         if (flush.IsUnknown) tenant.Kept = null; // it may still come

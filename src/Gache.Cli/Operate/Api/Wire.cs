@@ -287,7 +287,8 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 /// <summary>An application, as <c>/apps</c> shows it. Only the list has its figures, and only a change its password.</summary>
 internal sealed record AppJson(
     [property: JsonRequired] string Name, int Passwords, bool Removing, string? Password, string? Warning,
-    long MemoryBytes, string? Evict, long Keys, long UsedBytes, long OpenConnections, long Calls, long Refusals, long RunMicroseconds);
+    long MemoryBytes, string? Evict, long Keys, long UsedBytes, long OpenConnections, long Calls, long Refusals, long RunMicroseconds,
+    long Hits, long Misses, long EvictedKeys, long ExpiredKeys, long ReceivedBytes, long SentBytes);
 
 /// <summary>The answer to <c>GET /apps</c>.</summary>
 internal sealed record AppsJson([property: JsonRequired] AppJson[] Applications);

@@ -65,7 +65,10 @@ internal sealed class AppCommand
     [
         Printable.Line(app.Name), ByteSize.Describe(app.UsedBytes), app.MemoryBytes > 0 ? ByteSize.Format(app.MemoryBytes) : "none",
         Number(app.Keys), Number(app.OpenConnections), Number(app.Calls), Number(app.Refusals),
-        $"{Number(100 * app.RunMicroseconds / Math.Max(1, allMicroseconds))} %", Printable.Line(app.Evict ?? ""),
+        $"{Number(100 * app.RunMicroseconds / Math.Max(1, allMicroseconds))} %",
+        app.Hits + app.Misses == 0 ? "-" : $"{Number(100 * app.Hits / (app.Hits + app.Misses))} %",
+        Number(app.EvictedKeys), Number(app.ExpiredKeys), ByteSize.Describe(app.ReceivedBytes + app.SentBytes),
+        Printable.Line(app.Evict ?? ""),
         app.Removing ? "removal unfinished: run gache app remove" : app.Passwords switch
         {
             0 => "no password: run gache app add", 1 => "", _ => "two passwords",
@@ -171,7 +174,11 @@ internal sealed class AppCommand
         }
 
         long allMicroseconds = all.Sum(static app => app.RunMicroseconds);
-        string[] head = ["NAME", "MEMORY", "QUOTA", "KEYS", "CONNECTIONS", "CALLS", "REFUSALS", "TIME", "EVICT", ""];
+        string[] head =
+        [
+            "NAME", "MEMORY", "QUOTA", "KEYS", "CONNECTIONS", "CALLS", "REFUSALS", "TIME",
+            "HITS", "EVICTED", "EXPIRED", "TRAFFIC", "EVICT", "",
+        ];
         string[][] rows = all.Length == 0 ? [["There are no applications"]] : [head, .. all.Select(app => RowOf(app, allMicroseconds))];
         int[] widths = [.. rows[0].Select((_, column) => rows.Max(row => row[column].Length))];
         foreach (string[] row in rows)

@@ -24,7 +24,7 @@ public enum LibraryPolicy
     Repeat = 4,
 }
 
-/// <summary>Keeps the cluster's libraries of functions under reserved keys of one slot.</summary>
+/// <summary>Keeps the libraries of functions of each scope under its <see cref="CodeKeys"/>, which are in one slot.</summary>
 /// <remarks>
 /// Only nodes send these commands. <c>index</c> has each <see cref="LibraryEntry"/>, and <c>library/NAME</c> has a text.
 /// <c>function/NAME</c>, in upper case, has the hash (40 bytes) and the name of the function's library.
@@ -44,7 +44,9 @@ public static class StoredLibraries
     private const int WorkOfIndexByte = 64;
     private const int WorkOfTextByte = 6;
 
-    private static readonly byte[] Index = KeyOf("index");
+    /// <summary>The key of a function or of a text, without the name. It counts for an application's share.</summary>
+    private const int BytesOfKey = 200;
+
     private static readonly CommandRow Keep = Row("FUNCTION.KEEP", -3, KeyAccess.Write, KeepLibraries);
     private static readonly CommandRow Drop = Row("FUNCTION.DROP", 3, KeyAccess.Write, DropLibrary);
     private static readonly CommandRow Find = Row("FUNCTION.FIND", 3, KeyAccess.None, FindLibrary);
@@ -60,58 +62,68 @@ public static class StoredLibraries
     internal static IEnumerable<CommandRow> All => [Keep, Drop, Find, Read];
 
     /// <summary>Returns the command that stores all these libraries or none. Entries and texts have the same order.</summary>
-    public static Invocation Keeping(LibraryPolicy policy, IEnumerable<LibraryEntry> entries, IEnumerable<ReadOnlyMemory<byte>> texts) =>
-        StoredScripts.Of(Keep, [new[] { (byte)policy }, LibraryEntry.Encode(entries), .. texts]);
+    public static Invocation Keeping(
+        Scope scope, LibraryPolicy policy, IEnumerable<LibraryEntry> entries, IEnumerable<ReadOnlyMemory<byte>> texts) =>
+        StoredScripts.In(scope, Keep, [new[] { (byte)policy }, LibraryEntry.Encode(entries), .. texts]);
 
     /// <summary>Returns the command that removes a library.</summary>
-    public static Invocation Dropping(ReadOnlyMemory<byte> name, bool mayBeGone) =>
-        StoredScripts.Of(Drop, Shortened(name), Flag(mayBeGone));
+    public static Invocation Dropping(Scope scope, ReadOnlyMemory<byte> name, bool mayBeGone) =>
+        StoredScripts.In(scope, Drop, Shortened(name), Flag(mayBeGone));
 
     /// <summary>Returns the command whose reply is an array with the hash or the text of a function's library.</summary>
-    public static Invocation Finding(ReadOnlyMemory<byte> name, bool asText) => StoredScripts.Of(Find, Shortened(name), Flag(asText));
+    public static Invocation Finding(Scope scope, ReadOnlyMemory<byte> name, bool asText) =>
+        StoredScripts.In(scope, Find, Shortened(name), Flag(asText));
 
     /// <summary>Returns the command whose reply is an array: the encoded entries of all libraries, and perhaps each text.</summary>
-    public static Invocation Reading(bool withTexts) => StoredScripts.Of(Read, Flag(withTexts));
+    public static Invocation Reading(Scope scope, bool withTexts) => StoredScripts.In(scope, Read, Flag(withTexts));
 
-    /// <summary>Returns the text of each library.</summary>
-    public static IEnumerable<byte[]> TextsIn(CommandContext context) =>
-        Parse(context, context.Stored.Find(Index).Value).Select(library => context.Stored.Find(KeyOfText(library.Name)).Value.ToArray());
+    /// <summary>Returns the slot of a scope's libraries.</summary>
+    public static int SlotOf(Scope scope) => scope.Slot ?? Slot.Of(ReservedKeys.Functions);
+
+    /// <summary>Returns the text of each library of a scope.</summary>
+    public static IEnumerable<byte[]> TextsIn(CommandContext context, Scope scope) =>
+        Parse(context, context.Stored.Find(KeyOfIndex(scope)).Value)
+            .Select(library => context.Stored.Find(KeyOfText(scope, library.Name)).Value.ToArray());
 
     private static byte[] Flag(bool isSet) => [isSet ? (byte)1 : (byte)0];
 
     private static ReadOnlyMemory<byte> Shortened(ReadOnlyMemory<byte> name) => name[..Math.Min(name.Length, LibraryHead.MaxNameBytes + 1)];
 
     private static CommandRow Row(string name, int arity, KeyAccess access, CommandFunction run) =>
-        StoredScripts.Row(name, arity, access, run) with { SlotWithoutKeys = static _ => Slot.Of(Index) };
+        StoredScripts.Row(name, arity, access, run) with { SlotWithoutKeys = static command => SlotOf(command.Scope) };
 
-    private static byte[] KeyOf(string name) => [.. ReservedKeys.Functions, .. Encoding.ASCII.GetBytes(name)];
+    private static byte[] KeyOf(Scope scope, string name) => [.. CodeKeys.LibrariesOf(scope), .. Encoding.ASCII.GetBytes(name)];
 
-    private static byte[] KeyOfText(string library) => KeyOf($"library/{library}");
+    private static byte[] KeyOfIndex(Scope scope) => KeyOf(scope, "index");
 
-    private static byte[] KeyOfFunction(string name) => KeyOf($"function/{name.ToUpperInvariant()}");
+    private static byte[] KeyOfText(Scope scope, string library) => KeyOf(scope, $"library/{library}");
+
+    private static byte[] KeyOfFunction(Scope scope, string name) => KeyOf(scope, $"function/{name.ToUpperInvariant()}");
 
     private static void KeepLibraries(CommandContext context, in RespArgs args)
     {
         var policy = (LibraryPolicy)args.Span(1)[0];
-        IReadOnlyList<LibraryEntry> stored = Parse(context, context.Stored.Find(Index).Value), added = Parse(context, args.Span(2));
+        Scope scope = context.Scope;
+        IReadOnlyList<LibraryEntry> stored = ReadIndex(context), added = Parse(context, args.Span(2));
         HashSet<string> replaced = [];
         for (int i = 0; i < added.Count && policy is LibraryPolicy.Replace or LibraryPolicy.Repeat; i++)
         {
-            if (policy == LibraryPolicy.Replace || context.Stored.Find(KeyOfText(added[i].Name)).Value.SequenceEqual(args.Span(3 + i)))
-                replaced.Add(added[i].Name);
+            string name = added[i].Name;
+            if (policy == LibraryPolicy.Replace || context.Stored.Find(KeyOfText(scope, name)).Value.SequenceEqual(args.Span(3 + i)))
+                replaced.Add(name);
         }
 
         ILookup<bool, LibraryEntry> goes = stored.ToLookup(one => policy == LibraryPolicy.Flush || replaced.Contains(one.Name));
         LibraryEntry[] all = [.. goes[false], .. added];
-        if (!context.Passes(ErrorOfNames(all, policy) ?? (Fit(all) ? null : TooMany))) return;
+        if (!context.Passes(ErrorOfNames(all, policy) ?? (Fit(all) ? ErrorOfShare(context, all) : TooMany))) return;
         foreach (LibraryEntry library in goes[true]) Remove(context, library);
         for (int i = 0; i < added.Count && !context.Stored.IsRefused; i++)
         {
             ReadOnlySpan<byte> text = args.Span(3 + i);
             context.Stored.Spend((long)text.Length * WorkOfTextByte);
-            context.Stored.Put(KeyOfText(added[i].Name), text, Expiry.Never);
+            context.Stored.Put(KeyOfText(scope, added[i].Name), text, Expiry.Never);
             byte[] link = [.. Script.HashOf(text), .. Encoding.ASCII.GetBytes(added[i].Name)];
-            foreach (FunctionEntry function in added[i].Functions) context.Stored.Put(KeyOfFunction(function.Name), link, Expiry.Never);
+            foreach (FunctionEntry one in added[i].Functions) context.Stored.Put(KeyOfFunction(scope, one.Name), link, Expiry.Never);
         }
 
         StoreIndex(context, all);
@@ -120,6 +132,16 @@ public static class StoredLibraries
     private static bool Fit(LibraryEntry[] libraries) =>
         libraries.Sum(static one => one.TextBytes) <= MaxBytes && libraries.Sum(static one => one.Functions.Count) <= MaxFunctions
         && libraries.Sum(static one => one.EncodedBytes) <= MaxIndexBytes;
+
+    private static RespError? ErrorOfShare(CommandContext context, LibraryEntry[] all)
+    {
+        long share = CodeKeys.ShareOf(context.Stored, context.Scope);
+        long bytes = all.Sum(static one => one.TextBytes + (2 * one.EncodedBytes) + ((one.Functions.Count + 1L) * BytesOfKey));
+        return bytes <= share ? null : new(
+            ErrorKind.ScriptTooLarge,
+            $"ERR this application's libraries would take {bytes} bytes, but its quota allows them {share}. "
+            + "Remove a library with FUNCTION DELETE, or ask for a higher quota (gache app set --memory)");
+    }
 
     private static string? ErrorOfNames(LibraryEntry[] all, LibraryPolicy policy)
     {
@@ -134,7 +156,7 @@ public static class StoredLibraries
     private static void DropLibrary(CommandContext context, in RespArgs args)
     {
         string name = args.Text(1);
-        ILookup<bool, LibraryEntry> goes = Parse(context, context.Stored.Find(Index).Value).ToLookup(one => one.Name == name);
+        ILookup<bool, LibraryEntry> goes = ReadIndex(context).ToLookup(one => one.Name == name);
         foreach (LibraryEntry library in goes[true]) Remove(context, library);
         if (goes.Contains(true) || args.Span(2) is [1]) StoreIndex(context, [.. goes[false]]);
         else context.Fail("ERR Library not found");
@@ -143,21 +165,25 @@ public static class StoredLibraries
     private static void FindLibrary(CommandContext context, in RespArgs args)
     {
         string name = args.Text(1);
-        ReadOnlySpan<byte> link = LibraryHead.ErrorOfName(name) is null ? context.Stored.Find(KeyOfFunction(name)).Value : default;
+        Scope scope = context.Scope;
+        ReadOnlySpan<byte> link = LibraryHead.ErrorOfName(name) is null ? context.Stored.Find(KeyOfFunction(scope, name)).Value : default;
         if (!context.Passes(link.Length - Script.HashBytes is > 0 and <= LibraryHead.MaxNameBytes ? null : NoFunction)) return;
         context.Reply.Array(1);
         if (args.Span(2) is [0]) context.Reply.Bulk(link[..Script.HashBytes]);
-        else context.Reply.Bulk(context.Stored.Find(KeyOfText(Encoding.ASCII.GetString(link[Script.HashBytes..]))).Value);
+        else context.Reply.Bulk(context.Stored.Find(KeyOfText(scope, Encoding.ASCII.GetString(link[Script.HashBytes..]))).Value);
     }
 
     private static void ReadLibraries(CommandContext context, in RespArgs args)
     {
-        ReadOnlySpan<byte> index = context.Stored.Find(Index).Value;
+        ReadOnlySpan<byte> index = context.Stored.Find(KeyOfIndex(context.Scope)).Value;
         IReadOnlyList<LibraryEntry> withText = args.Span(1) is [0] ? [] : Parse(context, index);
         context.Reply.Array(1 + withText.Count);
         context.Reply.Bulk(index);
-        foreach (LibraryEntry library in withText) context.Reply.Bulk(context.Stored.Find(KeyOfText(library.Name)).Value);
+        foreach (LibraryEntry library in withText) context.Reply.Bulk(context.Stored.Find(KeyOfText(context.Scope, library.Name)).Value);
     }
+
+    private static IReadOnlyList<LibraryEntry> ReadIndex(CommandContext context) =>
+        Parse(context, context.Stored.Find(KeyOfIndex(context.Scope)).Value);
 
     private static IReadOnlyList<LibraryEntry> Parse(CommandContext context, ReadOnlySpan<byte> entries)
     {
@@ -167,14 +193,14 @@ public static class StoredLibraries
 
     private static void Remove(CommandContext context, LibraryEntry library)
     {
-        context.Stored.Remove(KeyOfText(library.Name));
-        foreach (FunctionEntry function in library.Functions) context.Stored.Remove(KeyOfFunction(function.Name));
+        context.Stored.Remove(KeyOfText(context.Scope, library.Name));
+        foreach (FunctionEntry function in library.Functions) context.Stored.Remove(KeyOfFunction(context.Scope, function.Name));
     }
 
     private static void StoreIndex(CommandContext context, LibraryEntry[] all)
     {
-        if (all.Length == 0) context.Stored.Remove(Index);
-        else context.Stored.Put(Index, LibraryEntry.Encode(all).Span, Expiry.Never);
+        if (all.Length == 0) context.Stored.Remove(KeyOfIndex(context.Scope));
+        else context.Stored.Put(KeyOfIndex(context.Scope), LibraryEntry.Encode(all).Span, Expiry.Never);
         context.Reply.Ok();
     }
 }

@@ -54,12 +54,24 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         if (application.IsRemoved) json.WriteBoolean("removing"u8, true);
     }
 
+    private static void WriteTraffic(Utf8JsonWriter json, in ApplicationTraffic traffic)
+    {
+        json.WriteNumber("hits"u8, traffic.Hits);
+        json.WriteNumber("misses"u8, traffic.Misses);
+        json.WriteNumber("evictedKeys"u8, traffic.EvictedKeys);
+        json.WriteNumber("expiredKeys"u8, traffic.ExpiredKeys);
+        json.WriteNumber("receivedBytes"u8, traffic.BytesIn);
+        json.WriteNumber("sentBytes"u8, traffic.BytesOut);
+    }
+
     private async Task ListAsync(HttpContext context)
     {
         IReadOnlyCollection<Application> all = node.Access?.Rules?.Document.Applications ?? [];
+        Task<IReadOnlyDictionary<int, ApplicationTraffic>>? asking = all.Count > 0 ? node.Usage.TrafficOfClusterAsync() : null;
         IReadOnlyDictionary<int, ApplicationFigures> usage = all.Count > 0
             ? await node.Usage.OfClusterAsync().ConfigureAwait(false)
             : new Dictionary<int, ApplicationFigures>();
+        IReadOnlyDictionary<int, ApplicationTraffic>? traffic = asking is null ? null : await asking.ConfigureAwait(false);
         await Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
         {
             json.WriteStartObject();
@@ -76,6 +88,7 @@ internal sealed class ApplicationEndpoint(NodeParts node)
                 json.WriteNumber("calls"u8, figures.Calls);
                 json.WriteNumber("refusals"u8, figures.Refusals);
                 json.WriteNumber("runMicroseconds"u8, figures.Microseconds);
+                WriteTraffic(json, traffic!.GetValueOrDefault(application.Id));
                 json.WriteEndObject();
             }
 

@@ -46,6 +46,12 @@ internal static class ApplicationOperations
         Figure("calls", "the number of its commands since the nodes started"),
         Figure("refusals", "the number of its commands and logins that were refused for a permission or a limit"),
         Figure("runMicroseconds", "the time for which its commands have run"),
+        Figure("hits", "the number of keys that its Redis commands have found"),
+        Figure("misses", "the number of keys that they have not found"),
+        Figure("evictedKeys", "the number of its keys that were evicted"),
+        Figure("expiredKeys", "the number of its keys that have expired"),
+        Figure("receivedBytes", "the bytes that its Redis clients have sent"),
+        Figure("sentBytes", "the bytes that they were sent"),
     ];
 
     private static readonly ApiAnswer Changed = new(200, "the application", new Content(Json, "the application",

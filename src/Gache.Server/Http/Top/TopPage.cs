@@ -35,7 +35,9 @@ internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClient
         }
 
         if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
-        if (name is null) return SendAsync(context, grant, permit, limit, Scope.All);
+        if (name is null || (grant.Scope.IsApplication && users()?.FindApplication(name)?.Id == grant.Application))
+            return SendAsync(context, grant, permit, limit, grant.Scope.Observed);
+
         if (!grant.MayActAsApplication)
             return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden, "only an administrator whom no rule restricts may use --app");
 
@@ -55,6 +57,7 @@ internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClient
             return;
         }
 
+        if (grant.Scope.IsApplication) report = report with { Alarms = [] }; // they name other applications, and their prefixes
         ByteWriter body = TopJson.Write(report, grant, limit, id => users()?.FindApplication(id)?.Name);
         using var share = new BudgetShare(answers);
         if (!share.TryGrow(body.Length))
