@@ -65,9 +65,9 @@ internal sealed class ApplicationCluster : IAsyncDisposable
         return ((int)answer.StatusCode, JsonElement.Parse(text.StartsWith('{') ? text : "{}"));
     }
 
-    public async Task<string> GetTextAsync(int node, string path)
+    public async Task<string> GetTextAsync(int node, string path, string password = "root")
     {
-        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", "root") } };
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", password) } };
         return await http.GetStringAsync($"http://{Nodes.Api(node)}{path}", TestContext.Current.CancellationToken);
     }
 

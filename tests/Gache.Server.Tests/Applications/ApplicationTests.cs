@@ -61,8 +61,8 @@ public sealed class ApplicationTests
             MSET {"{a}1"} 1 {"{b}1"} 1 => OK
             """);
         string info = await shop.AskLineAsync("INFO");
-        Assert.Matches("(?s)redis_mode:standalone.*connected_clients:1.*used_memory:[1-9].*db3:keys=1,", info);
-        Assert.Contains("db3:keys=1,", await shop.AskLineAsync("INFO keyspace"), StringComparison.Ordinal);
+        Assert.Matches("(?s)redis_mode:standalone.*connected_clients:1.*used_memory:[1-9].*db3:keys=2,", info);
+        Assert.Contains("db3:keys=2,", await shop.AskLineAsync("INFO keyspace"), StringComparison.Ordinal);
         Assert.Contains(" db=3 ", await shop.AskLineAsync("CLIENT INFO"), StringComparison.Ordinal);
         Assert.DoesNotContain("process_id", await shop.AskLineAsync("EVAL return(redis.call('INFO')) 0"), StringComparison.Ordinal);
         await PlayAsync(admin, """
@@ -83,7 +83,7 @@ public sealed class ApplicationTests
 
         (_, JsonElement answer) = await cluster.AskAsync(HttpMethod.Post, "/redis", """["GET","a"]""", $"shop:{password}");
         Assert.Equal("1", answer.GetProperty("result").GetString());
-        foreach (string path in (string[])["/key/b", "/keys", "/watch?key=b", "/backup", "/top", "/apps", "/metrics"])
+        foreach (string path in (string[])["/key/b", "/keys", "/watch?key=b", "/backup", "/apps"])
         {
             (int status, JsonElement problem) = await cluster.AskAsync(HttpMethod.Get, path, login: $"shop:{password}");
             Assert.Equal((path, 403), (path, status));

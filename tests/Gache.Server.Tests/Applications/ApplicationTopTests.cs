@@ -14,7 +14,8 @@ public sealed class ApplicationTopTests
     public async Task A_report_shows_the_keys_of_one_application_or_of_none()
     {
         await using ApplicationCluster cluster = await StartWithKeyAsync();
-        RespClient shop = await cluster.LogInAsync(1, await cluster.AddAsync("shop"));
+        string ofShop = await cluster.AddAsync("shop");
+        RespClient shop = await cluster.LogInAsync(1, ofShop);
         RespClient blog = await cluster.LogInAsync(0, await cluster.AddAsync("blog")), root = await cluster.LogInAsync(0, "root");
         await PlayAsync(shop, $"SELECT 3 => OK\nSET cart:a {new string('v', 50_000)} => OK\nSET cart:b v => OK");
         await PlayAsync(blog, "SET post v => OK");
@@ -41,6 +42,12 @@ public sealed class ApplicationTopTests
         Assert.Contains("cart is empty", Assert.Single(Rows(own, "errors", "text")), StringComparison.Ordinal);
         Assert.Empty(Rows(own, "applications"));
 
+        JsonElement ofTeam = (await cluster.AskAsync(HttpMethod.Get, "/top", login: $"shop:{ofShop}")).Json;
+        Assert.Equal(["3 cart:a", "3 cart:b"], Rows(ofTeam, "largeKeys", "db", "key"));
+        Assert.DoesNotMatch("blog|post|plain|default", ofTeam.GetRawText());
+        Assert.NotEmpty(Rows(all, "alarms"));
+        Assert.Empty(Rows(ofTeam, "alarms"));
+
         Assert.Equal(["shop 2", "blog 1"], Rows(all, "applications", "name", "keys"));
         Assert.True(all.GetProperty("applications")[0].GetProperty("perSecond").GetDouble() > 0);
         Assert.Equal(["0 plain"], Rows(all, "largeKeys", "db", "key"));
@@ -54,7 +61,7 @@ public sealed class ApplicationTopTests
     }
 
     [Fact]
-    public async Task Only_an_administrator_without_restrictions_gets_the_report_of_an_application()
+    public async Task Only_its_team_and_an_administrator_without_restrictions_get_the_report_of_an_application()
     {
         await using ApplicationCluster cluster = await StartAsync();
         string password = await cluster.AddAsync("shop");
@@ -64,7 +71,8 @@ public sealed class ApplicationTopTests
             """);
         Assert.Equal(200, await StatusAsync("/top?app=shop", "admin:secret"));
         Assert.Equal(403, await StatusAsync("/top?app=shop", "writer:secret"));
-        Assert.Equal(403, await StatusAsync("/top?app=shop", $"shop:{password}"));
+        Assert.Equal(200, await StatusAsync("/top?app=shop", $"shop:{password}"));
+        Assert.Equal(403, await StatusAsync("/top?app=shop", $"blog:{await cluster.AddAsync("blog")}"));
         Assert.Equal(404, await StatusAsync("/top?app=", "admin:secret"));
 
         async Task<int> StatusAsync(string path, string login) => (await cluster.AskAsync(HttpMethod.Get, path, login: login)).Status;

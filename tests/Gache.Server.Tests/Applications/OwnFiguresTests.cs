@@ -2,6 +2,10 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Server.Metrics;
+using Gache.Server.Tests.Access;
+using Gache.Store;
 using Xunit;
 using static Gache.Server.Tests.Applications.ApplicationCluster;
 
@@ -45,6 +49,9 @@ public sealed class OwnFiguresTests
         string metrics = await cluster.GetTextAsync(0, "/metrics");
         Assert.Contains("gache_app_hits_total{app=\"shop\"} 2\n", metrics, StringComparison.Ordinal);
         Assert.Contains("gache_app_hits_total{app=\"blog\"} 0\n", metrics, StringComparison.Ordinal);
+        string ofTeam = await cluster.GetTextAsync(1, "/metrics", ofShop);
+        Assert.Contains("gache_app_hits_total{app=\"shop\"} 1\n", ofTeam, StringComparison.Ordinal);
+        Assert.DoesNotMatch("blog|gache_(?!app_)", ofTeam);
 
         await PlayAsync(shop[1], "CONFIG RESETSTAT => OK");
         Assert.Equal((0, 0, 0), await CacheFiguresAsync(shop[0]));
@@ -57,6 +64,19 @@ public sealed class OwnFiguresTests
             string stats = await client.AskLineAsync("INFO stats");
             return (FigureIn(stats, "keyspace_misses"), FigureIn(stats, "evicted_keys"), FigureIn(stats, "expired_keys"));
         }
+    }
+
+    [Fact]
+    public async Task The_metrics_have_a_bounded_number_of_applications_and_keep_those_in_use()
+    {
+        await using TestNode node = await SecuredNode.StartRealAsync();
+        AccessDocument document = AccessDocument.Empty;
+        for (int id = 1; id <= ApplicationMetrics.MaxApplications + 44; id++) document = document.With(new Application(new(id, $"a{id}")));
+        await SecuredNode.StoreAsync(node, document);
+        node.Host.Parts.Usage.CountersOf(300).CountCall(0, hasFailed: false, isRefused: false);
+        string page = new ApplicationMetrics(node.Host.Parts).Write(Scope.All, isOpenMetrics: true);
+        Assert.Equal(ApplicationMetrics.MaxApplications, Regex.Count(page, "gache_app_keys{"));
+        Assert.Matches("(?s)# TYPE gache_app_calls counter.*gache_app_calls_total{app=\"a300\"} 1\n.*gache_app_omitted 44\n", page);
     }
 
     [Fact]

@@ -9,6 +9,7 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Reads;
+using Gache.Store;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -175,7 +176,8 @@ public sealed class SharedRequestTests
         RespArgs args = RespArgs.Of([.. line.Split(' ').Select(Encoding.UTF8.GetBytes)]);
         CommandRow row = CommandTable.Find(args.Span(0))!;
         var scripts = new ScriptCache(new ByteBudget(1 << 20), new ByteBudget(1 << 20));
-        var command = new Invocation(row, args) { Script = row.Script == ScriptArgument.None ? null : scripts.Load(args.Span(1)) };
+        var command =
+            new Invocation(row, args) { Script = row.Script == ScriptArgument.None ? null : scripts.Load(Scope.Ordinary, args.Span(1)) };
         return new CommandOperation().Begin(TestNode.Free, command, new CallOptions(false, 1 << 20, 1 << 20));
     }
 

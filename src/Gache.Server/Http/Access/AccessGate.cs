@@ -70,6 +70,14 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
         if (grant.Application != 0 && row is not { Apps: Apps.Yes }) return Refuse(context, login, NotForApplications);
         if (grant == Grant.Nobody && needs != Rights.None) return Refuse(context, login, Refused.NoPassword);
+        if (needs == Rights.Observe && grant.Scope.IsApplication)
+        {
+            // Such a page shows an application only its own part, so it needs no role.
+            permit = grant.For(Rights.None);
+            Declined? refused = permit is null ? EndedRights.OfLogin : Refused.OfCommands(grant, RouteCommands.Metrics);
+            return refused is null ? null : Refuse(context, login, refused);
+        }
+
         if ((needs & ~(Rights.Read | Rights.Write)) != 0)
         {
             bool isOfBackup = needs == ToBackUp || (path is "/cluster" && grant.User.Rules is not null); // the tool finds the shards there
