@@ -9,8 +9,9 @@ namespace Gache.Store.Backups;
 /// <param name="age">The backup's age.</param>
 public sealed class OverdueKeys(BackupAge age)
 {
-    private readonly Dictionary<int, List<DueKey>> dues = []; // of the slots whose time is not known yet
+    private readonly Dictionary<int, SlotDues> dues = []; // of the slots whose time is not known yet
     private readonly Dictionary<int, (long Expired, long Revived)> counts = []; // by slot
+    private readonly List<ulong> ofFrame = [];
 
     /// <summary>Returns true for the stored keys that count. By default, these are all keys of clients.</summary>
     public Func<ReadOnlySpan<byte>, bool> IsChosen { get; init; } = static key => Databases.Of(key) != Databases.None;
@@ -27,7 +28,7 @@ public sealed class OverdueKeys(BackupAge age)
     public void Take(BackupFrameKind kind, BackupReader backup)
     {
         ArgumentNullException.ThrowIfNull(backup);
-        if (kind == BackupFrameKind.Records) TakeRecords(backup.Slot, backup.IsFirst, backup.Records.Span);
+        if (kind == BackupFrameKind.Records) TakeRecords(backup);
         for (int slot = backup.Slots.First; kind == BackupFrameKind.Slots && slot <= backup.Slots.Last; slot++) Count(slot, backup);
     }
 
@@ -49,26 +50,39 @@ public sealed class OverdueKeys(BackupAge age)
         yield return "By default the TTLs of the HTTP key API pause, and those from older versions. --count-downtime leaves such keys out.";
     }
 
-    private void TakeRecords(int slot, bool isFirst, ReadOnlySpan<byte> records)
+    private void TakeRecords(BackupReader backup)
     {
-        if (isFirst || !dues.TryGetValue(slot, out List<DueKey>? found)) dues[slot] = found = [];
+        int slot = backup.Slot;
+        if (backup.IsFirst || !dues.TryGetValue(slot, out SlotDues? found)) dues[slot] = found = new SlotDues([], []);
+        ofFrame.Clear();
+        ReadOnlySpan<byte> records = backup.Records.Span;
         while (MovedRecords.TryTake(ref records, slot, out MovedRecord record)) // the loader reports damage
         {
-            if (record.Due != 0 && Trees.IsOfKeys(record.Tree) && IsChosen(record.Key))
-                found.Add(new DueKey(record.Due, Databases.Of(record.Key), record.Revision));
+            if (record.Due == 0 || !Trees.IsOfKeys(record.Tree) || !IsChosen(record.Key)) continue;
+            var key = new DueKey(record.Due, Databases.Of(record.Key), record.Revision);
+            if (record.Key.SequenceCompareTo(ReservedKeys.Flush) < 0) found.BeforeTombstone.Add(key);
+            else if (!backup.IsFlushed(slot, key.Database, key.Revision)) ofFrame.Add(key.Due);
         }
+
+        found.Unflushed.Add([.. ofFrame]);
     }
 
     private void Count(int slot, BackupReader backup)
     {
         CopiedSlots copied = backup.Slots;
         counts.Remove(slot); // of an earlier copy
-        if (!dues.Remove(slot, out List<DueKey>? found) || copied.Keys == 0) return;
-        found.RemoveAll(key => backup.IsFlushed(slot, key.Database, key.Revision));
+        if (!dues.Remove(slot, out SlotDues? found) || copied.Keys == 0) return;
+        IEnumerable<ulong> all = found.BeforeTombstone.Where(key => !backup.IsFlushed(slot, key.Database, key.Revision))
+            .Select(static key => key.Due).Concat(found.Unflushed.SelectMany(static some => some));
         PassedTime present = age.TimeOf(copied), unpaused = (age with { CountsDowntime = true }).TimeOf(copied);
-        long expired = found.Count(key => present.Ends(key.Due));
-        counts[slot] = (expired, found.Count(key => unpaused.Ends(key.Due)) - expired);
+        long expired = all.LongCount(due => present.Ends(due));
+        counts[slot] = (expired, all.LongCount(due => unpaused.Ends(due)) - expired);
     }
 
     private readonly record struct DueKey(ulong Due, int Database, ulong Revision);
+
+    /// <summary>The expiries of a slot. It may hold a whole application, so a key costs only eight bytes if possible.</summary>
+    /// <param name="BeforeTombstone">The keys of which a later record may say that they are flushed.</param>
+    /// <param name="Unflushed">The times of the other keys, by frame. The keys of all applications are here.</param>
+    private sealed record SlotDues(List<DueKey> BeforeTombstone, List<ulong[]> Unflushed);
 }

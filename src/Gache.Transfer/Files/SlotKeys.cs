@@ -69,7 +69,7 @@ internal sealed class SlotKeys
 
     private IEnumerable<byte[]> NamesIn(int database, byte[] start)
     {
-        byte[] prefix = Databases.PrefixOf(database).ToArray();
+        byte[] whole = [.. Databases.PrefixOf(database), .. start], prefix = whole[..Math.Min(whole.Length, StoreLimits.MaxKeyBytes)];
         for (var from = new ScanPosition(slot, default); from.Slot == slot;)
         {
             var query = new ScanQuery(prefix, from, slot, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
@@ -80,6 +80,7 @@ internal sealed class SlotKeys
                     yield return Databases.NameOf(found.Key.Span).ToArray();
 
             from = page.Next;
+            store.Trim(waits: true); // a page of flushed or expired keys has been read from disk, too
         }
     }
 }

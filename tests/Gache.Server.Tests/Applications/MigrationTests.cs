@@ -4,6 +4,7 @@ using Gache.EndToEnd.Harness;
 using Gache.Primitives.Keys;
 using Gache.Server.Tests.Redis;
 using Gache.Server.Tests.Transfer;
+using Gache.Store;
 using Xunit;
 using static Gache.Server.Tests.Applications.ApplicationCluster;
 
@@ -168,6 +169,21 @@ public sealed class MigrationTests
 
         Assert.Contains("3 keys exported", await TypeAsAsync(cluster, "shop", password, $"export {file} --app shop"));
         Assert.Contains("belongs to the application shop", await TypeAsAsync(cluster, "shop", password, $"export {file} --app blog", 1));
+    }
+
+    [Fact]
+    public async Task The_longest_name_comes_back_from_a_backup_of_an_application_in_one_slot()
+    {
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop"));
+        string name = new('k', StoreLimits.MaxLongNameBytes), backup = cluster.PathOf("gache");
+        Assert.Equal("OK", await shop.AskAsync("SET", name, "v"));
+        await cluster.TypeAsync($"backup {backup}");
+        await PlayAsync(shop, "FLUSHALL => OK");
+
+        await cluster.TypeAsync($"import {backup} --app shop");
+
+        Assert.Equal(":1", await shop.AskAsync("EXISTS", name));
     }
 
     [Fact]

@@ -176,7 +176,7 @@ public sealed class SlotCopierTests : IDisposable
         CopyState state = CopyState.More;
         for (int page = 0; page < 10 && state == CopyState.More; page++)
         {
-            for (int i = 0; i < 100; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(10_000, page));
+            for (int i = 0; i < 1_000; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(10_000, page)); // more than one call copies
             state = copier.CopyNext(store, 0, new BackupWriter(default, default));
         }
 
