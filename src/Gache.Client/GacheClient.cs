@@ -4,7 +4,6 @@ using Gache.Client.Calls;
 using Gache.Client.Locks;
 using Gache.Client.Transport;
 using Gache.Client.Wire;
-using Gache.Store.Slots;
 
 namespace Gache.Client;
 
@@ -35,8 +34,8 @@ public sealed class GacheClient : IGacheClient, IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         sender = new RequestSender(options);
-        writes = options.UsesIdempotencyKeys ? new WriteSessions(ReleaseAnswersAsync) : null;
-        locks = new WriteSessions(ReleaseAnswersAsync);
+        writes = options.UsesIdempotencyKeys ? new WriteSessions(sender.Slots, ReleaseAnswersAsync) : null;
+        locks = new WriteSessions(sender.Slots, ReleaseAnswersAsync);
     }
 
     /// <inheritdoc/>
@@ -105,7 +104,7 @@ public sealed class GacheClient : IGacheClient, IDisposable
         var request = new ApiRequest("transaction", HttpMethod.Post, "/txn")
         {
             Body = OperationJson.Write(transaction),
-            Slot = Slot.Of(firstKey.Span),
+            Key = firstKey,
             IsWrite = isWrite,
         };
         ApiReply reply = await SendKeyedAsync(request, firstKey, cancel).ConfigureAwait(false);

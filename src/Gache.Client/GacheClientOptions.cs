@@ -21,6 +21,9 @@ public sealed class GacheClientOptions
     /// <summary>The user whose <see cref="Password"/> it is. Null stands for <c>default</c>, the user of <c>--requirepass</c>.</summary>
     public string? User { get; set; }
 
+    /// <summary>The application whose keys an administrator uses. An application's own login does not need this.</summary>
+    public string? Application { get; set; }
+
     /// <summary>The path of <c>cluster.ca</c>. The client reads it again when a certificate does not fit. Null trusts the system.</summary>
     public string? CaFile { get; set; }
 

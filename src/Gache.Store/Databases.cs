@@ -101,6 +101,10 @@ public static class Databases
     public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> key) =>
         key.SequenceEqual(EmptyName) ? [] : key[PrefixBytesOf(Math.Max(0, Of(key)))..];
 
+    /// <summary>Returns the database and the name of a client's stored key.</summary>
+    public static (int Database, ReadOnlyMemory<byte> Name) Split(ReadOnlyMemory<byte> key) =>
+        (Of(key.Span), key[^NameOf(key.Span).Length..]);
+
     /// <summary>Writes a database as one byte. That of an application is 255 and four more bytes.</summary>
     public static void Write(ByteWriter writer, int database)
     {

@@ -19,6 +19,13 @@ public sealed partial class KeyValueStore
     /// <summary>The approximate memory of these answers, in bytes. The answer of a transaction has the values that it has read.</summary>
     public long IdempotencyBytes => (table.IdempotencyCount * OverheadOfAnswer) + table.IdempotencyValueBytes;
 
+    /// <summary>Returns the part of <see cref="IdempotencyCount"/> and <see cref="IdempotencyBytes"/> that an application has.</summary>
+    public (long Count, long Bytes) AnswersOf(Scope application)
+    {
+        (long count, long valueBytes) = table.Answers.Of(application);
+        return (count, (count * OverheadOfAnswer) + valueBytes);
+    }
+
     /// <summary>
     /// Returns true if the answer to this command is already kept. The command is then a repeat and needs no new record. Use this before a proposal; apply checks again.
     /// </summary>

@@ -63,4 +63,8 @@ public readonly record struct Scope
         Invariant.Holds(id >= 0, "only an application and the ordinary users have databases");
         return Databases.Of(id, number);
     }
+
+    /// <inheritdoc/>
+    /// <remarks>The text that a record has by default would print <see cref="Observed"/>, and so never end.</remarks>
+    public override string ToString() => FormattableString.Invariant($"scope {id}");
 }

@@ -13,6 +13,9 @@ public static class StoreLimits
     /// <summary>The same with the longest prefix of a database, which an application in one slot has.</summary>
     public const int MaxLongKeyBytes = MaxLongNameBytes + 13;
 
+    /// <summary>The longest key or prefix over HTTP, with the prefix of an application.</summary>
+    public const int MaxPrefixedKeyBytes = MaxKeyBytes + MaxLongKeyBytes - MaxLongNameBytes;
+
     /// <summary>The longest topic of a message, in bytes: its kind, and a channel of 2,000 bytes.</summary>
     public const int MaxTopicBytes = 2_001;
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Gache.Log;
 using Gache.Node.Commands;
 using Gache.Primitives;
@@ -10,6 +11,7 @@ using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Transport;
+using Gache.Server.Tests.Applications;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -27,6 +29,7 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     private readonly KeyValueStore keys = new();
     private readonly Lock gate = new();
+    private readonly Scope scope = InsideApplication.Scope;
     private int waiting;
     private int reads;
     private long held;
@@ -140,7 +143,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         if (Refusal is { } refusal) return new WriteAnswer(refusal);
 
         Assert.True(Command.TryParse(command, out CommandView view));
-        if (RefusalOf?.Invoke(System.Text.Encoding.UTF8.GetString(view.Key)) is { } own) return new WriteAnswer(own);
+        if (NameOf(view.Key) is var name && RefusalOf?.Invoke(name) is { } own) return new WriteAnswer(own);
         if (view.Kind is >= CommandKind.Found and <= CommandKind.Recover)
         {
             Assert.NotNull(Store);
@@ -218,7 +221,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         if (WriteGate is { } disk) await PassAsync(disk);
         if (request.IsLong && LongGate is { } stop && await stop(request) is { } refusal) return refusal;
         if (request.Abandoned.IsCancellationRequested) return new Refusal(RefusalCode.DeadlineInQueue, "the client has gone");
-        return Refusal ?? RefusalOf?.Invoke(System.Text.Encoding.UTF8.GetString(first.Span));
+        return Refusal ?? RefusalOf?.Invoke(Encoding.UTF8.GetString(first.Span));
     }
 
     private async Task PassAsync(Task wait)
@@ -236,6 +239,7 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     private async ValueTask<ReadAnswer> ReadAsync(ReadOnlyMemory<byte> key, ReadLevel level, int maxPackedBytes)
     {
+        if (scope.IsApplication && key.Span.SequenceEqual(ReservedKeys.Access)) return new(true, 1, InsideApplication.Users(scope), null);
         if (IsSlow) await LagAsync();
         return await AdmitAsync(key, level) is { } refusal ? new ReadAnswer(refusal) : Read(key, maxPackedBytes);
     }
@@ -264,15 +268,23 @@ internal sealed class MemoryShard : IShard, IDisposable
         }
     }
 
+    /// <summary>Returns a key as a test names it. Inside an application, no request may reach another key.</summary>
+    private string NameOf(ReadOnlySpan<byte> key)
+    {
+        if (scope.IsApplication && !key.IsEmpty) Assert.Equal(scope, Scope.OfKey(key));
+        return Encoding.UTF8.GetString(scope.IsApplication ? Databases.NameOf(key) : key);
+    }
+
     private static Task LagAsync() => Task.Delay(Random.Shared.Next(3));
 
     private async ValueTask<Refusal?> AdmitAsync(ReadOnlyMemory<byte> key, ReadLevel level)
     {
         Interlocked.Increment(ref reads);
         if (Gate is { } wait) await PassAsync(wait);
-        if (GateOf?.Invoke(System.Text.Encoding.UTF8.GetString(key.Span)) is { } own) await own;
+        string name = NameOf(key.Span);
+        if (GateOf?.Invoke(name) is { } own) await own;
         LastLevel = level;
-        return Refusal ?? ReadRefusalOf?.Invoke(System.Text.Encoding.UTF8.GetString(key.Span));
+        return Refusal ?? ReadRefusalOf?.Invoke(name);
     }
 
     private ReadAnswer Read(ReadOnlyMemory<byte> key, int maxPackedBytes)
@@ -332,7 +344,7 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadTerms terms, CancellationToken gone)
     {
-        LastWait = (terms.Wait, terms);
+        if (!scope.IsApplication || !key.Span.SequenceEqual(ReservedKeys.Access)) LastWait = (terms.Wait, terms);
         return ReadAsync(key, terms.Level, terms.MaxPackedBytes);
     }
 
@@ -442,14 +454,15 @@ internal sealed class MemoryShard : IShard, IDisposable
     {
         lock (gate)
         {
-            foreach (string name in names) keys.Apply(keys.AppliedIndex + 1, Command.EncodeSet(System.Text.Encoding.UTF8.GetBytes(name), "v"u8));
+            foreach (string name in names)
+                keys.Apply(keys.AppliedIndex + 1, Command.EncodeSet(InsideApplication.KeyOf(Encoding.UTF8.GetBytes(name)), "v"u8));
         }
     }
 
     /// <summary>Returns the value of a key, which is given as bytes.</summary>
     public byte[]? Stored(ReadOnlySpan<byte> key)
     {
-        lock (gate) return keys.TryGet(key, out ValueRef found) ? found.Bytes.ToArray() : null;
+        lock (gate) return keys.TryGet(InsideApplication.KeyOf(key), out ValueRef found) ? found.Bytes.ToArray() : null;
     }
 
     public void Dispose()

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Gache.Server.Tests.Applications;
 using Xunit;
 
 namespace Gache.Server.Tests;
@@ -30,7 +31,7 @@ internal sealed class RawConnection : IDisposable
         return connection;
     }
 
-    public Task SendAsync(string latin1) => SendAsync(Encoding.Latin1.GetBytes(latin1));
+    public Task SendAsync(string latin1) => SendAsync(Encoding.Latin1.GetBytes(InsideApplication.WithLogin(latin1)));
 
     public async Task SendAsync(byte[] bytes)
     {

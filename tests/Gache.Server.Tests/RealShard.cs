@@ -11,6 +11,7 @@ using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Server.Hosting;
 using Gache.Simulation.Files;
+using Gache.Server.Tests.Applications;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -102,7 +103,7 @@ internal static class ShardKeys
     /// <summary>Stores a value, and returns its revision.</summary>
     public static async Task<ulong> SetAsync(this IShard shard, byte[] key, byte[] value)
     {
-        WriteAnswer answer = await shard.WriteAsync(TestNode.Free, Command.EncodeSet(key, value));
+        WriteAnswer answer = await shard.WriteAsync(TestNode.Free, Command.EncodeSet(InsideApplication.KeyOf(key), value));
         await Task.Yield(); // the test must not go on in a thread of the replica
         Assert.Null(answer.Refusal);
         return answer.Revision;
@@ -111,7 +112,7 @@ internal static class ShardKeys
     /// <summary>Returns the value of a key; null if there is none.</summary>
     public static async Task<byte[]?> StoredAsync(this IShard shard, byte[] key)
     {
-        using ReadAnswer answer = await shard.ReadAsync(TestNode.Free, key, ReadLevel.Linearizable);
+        using ReadAnswer answer = await shard.ReadAsync(TestNode.Free, InsideApplication.KeyOf(key), ReadLevel.Linearizable);
         await Task.Yield(); // as above
         Assert.Null(answer.Refusal);
         return answer.IsFound ? answer.Value.ToArray() : null;

@@ -9,7 +9,11 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Hosting;
+using Gache.Server.Tests.Access;
+using Gache.Server.Tests.Applications;
 using Gache.Server.Tls;
+using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -80,9 +84,13 @@ internal sealed class TestNode : IAsyncDisposable
     {
         var settings = new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3", LastSpansTimeout = TimeSpan.FromSeconds(30), RedisTimeout = TimeSpan.FromMinutes(1) };
         settings = settings with { Defaults = new() { HasJson = true } }; // as in a new cluster
+        if (InsideApplication.Scope.IsApplication) settings = PasswordTests.WithPassword(settings, hasKey: false);
         ApiHost host = await ApiHost.StartAsync(
             change?.Invoke(settings) ?? settings, [IPAddress.Loopback], 0, log ?? NullLoggerFactory.Instance, microseconds, security: security);
         var node = new TestNode(host, real);
+        if (real is not null && InsideApplication.Scope is { IsApplication: true } scope)
+            await node.Served.WriteAsync(Free, Command.EncodeSet(ReservedKeys.Access, InsideApplication.Users(scope)));
+
         if (isServing) host.Serve(node.Served);
         host.Parts.KeepAccess(null);
         for (int looks = 0; isServing && host.Parts.Access is { Rules: null } && looks < 2_000; looks++)

@@ -13,6 +13,7 @@ public class ApplicationSeedsTests
     {
         WorldOptions options = FlushSeedsTests.Of(layout | Features.Password) with { HasLargeFlushes = false, HasApplications = true };
         PlayedSeeds.Play(options, 2)
-            .HaveEach(3, RedisCounts.ApplicationChecks, RedisCounts.QuotaRefusals, RedisCounts.ApplicationFunctions);
+            .HaveEach(3, RedisCounts.ApplicationChecks, RedisCounts.QuotaRefusals, RedisCounts.ApplicationFunctions,
+                RedisCounts.PlainApplicationWrites);
     }
 }

@@ -12,8 +12,10 @@ internal sealed record ClusterTarget(IReadOnlyList<string> Addresses, Login? Log
 {
     /// <summary>Creates a client. It uses only the given addresses, so it also works through a tunnel.</summary>
     /// <param name="onRetry">Gets each failure after which the client tries again.</param>
-    public GacheClient Connect(Action<GacheException>? onRetry = null) => new(new GacheClientOptions
+    /// <param name="application">The application whose keys an administrator uses, or null.</param>
+    public GacheClient Connect(Action<GacheException>? onRetry = null, string? application = null) => new(new GacheClientOptions
     {
+        Application = application,
         Addresses = string.Join(',', Addresses),
         WrapHandler = Login is null ? null : Login.Over,
         UsesOnlyGivenAddresses = true,

@@ -19,6 +19,7 @@ internal static class LockCommand
         Option<TimeSpan?> wait = TimeOption.Create(
             "--wait", $"How long to wait for the lock; 0 does not wait [{LockOptions.DefaultWait.TotalMinutes:0}m]",
             TimeSpan.Zero, LockOptions.MostWait);
+        Option<string?> application = ApplicationOption.Create();
         var cluster = new ClusterOptions();
         cluster.At.Aliases.Add("--server");
         name.Validators.Add(result =>
@@ -31,7 +32,7 @@ internal static class LockCommand
         {
             // Text before "--" that begins with a dash was meant as an option.
             if (result.Tokens is not [{ Value: ['-', ..] typed }, ..]) return;
-            string? near = OptionSpelling.Nearest(typed, [ttl.Name, wait.Name, cluster.At.Name, "--server", cluster.As.Name]);
+            string? near = OptionSpelling.Nearest(typed, [ttl.Name, wait.Name, application.Name, cluster.At.Name, "--server", cluster.As.Name]);
             result.AddError($"{typed.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}");
         });
 
@@ -45,7 +46,7 @@ internal static class LockCommand
             + $"{ToolExitCode.NotFound} there is no such command; {ToolExitCode.Usage} the command line is not valid; "
             + $"{ToolExitCode.Unreachable} no node answers; {ToolExitCode.Failed} the cluster refused the request.")
         {
-            name, command, ttl, wait,
+            name, command, ttl, wait, application,
         };
         cluster.AddTo(word).WithExamples(
             "gache lock nightly-report -- ./report.sh", "gache lock deploy --wait 0 --at db1:8000,db2:8000 -- make deploy");
@@ -60,6 +61,7 @@ internal static class LockCommand
                     Wait = parse.GetValue(wait) ?? LockOptions.DefaultWait,
                     Servers = target.Addresses,
                     Login = target.Login,
+                    Application = parse.GetValue(application),
                 },
                 terminal).RunAsync());
         return word;

@@ -35,4 +35,7 @@ internal sealed record LockOptions
 
     /// <summary>The login of the caller; null for a cluster without a key.</summary>
     public Login? Login { get; init; }
+
+    /// <summary>The application whose lock an administrator takes, or null.</summary>
+    public string? Application { get; init; }
 }

@@ -46,6 +46,7 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
         {
             Addresses = string.Join(',', options.Servers),
             WrapHandler = options.Login is { } login ? login.Over : null,
+            Application = options.Application,
             UsesOnlyGivenAddresses = true,
             Timeout = ToFailOver,
             OnRetry = ReportRetry,

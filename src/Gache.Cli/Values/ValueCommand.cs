@@ -16,11 +16,12 @@ internal static class ValueCommand
     public static Command Runs(this Command command, Terminal terminal, Func<ParseResult, GacheClient, Task<int>> act)
     {
         var cluster = new ClusterOptions();
-        cluster.AddTo(command).SetAction(async (parse, _) =>
+        Option<string?> application = ApplicationOption.Create();
+        cluster.AddTo(command, application).SetAction(async (parse, _) =>
         {
             ClusterTarget? target = null;
             if ((WhyNotMeant(parse) ?? cluster.Read(parse, out target)) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);
-            using GacheClient client = target!.Connect(new RetryNotice(terminal, TimeProvider.System).Note);
+            using GacheClient client = target!.Connect(new RetryNotice(terminal, TimeProvider.System).Note, parse.GetValue(application));
             try
             {
                 return await act(parse, client).ConfigureAwait(false);

@@ -17,6 +17,9 @@ internal sealed class ApiNode(Uri root, bool isGiven)
     /// <summary>True if the node belongs to the cluster and has not failed since.</summary>
     public bool IsUp { get; set; } = isGiven;
 
+    /// <summary>True if the node has shown that it runs requests in the application that the client names.</summary>
+    public bool KnowsApplication { get; set; }
+
     /// <summary>What the cluster's list of nodes says of this address.</summary>
     public Listing Listing { get; set; }
 

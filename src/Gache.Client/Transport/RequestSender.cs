@@ -8,6 +8,7 @@ namespace Gache.Client.Transport;
 internal sealed class RequestSender : IDisposable
 {
     private const string RoutingHeader = "Gache-Routing";
+    private const string ApplicationHeader = "Gache-Application";
     private const int MaxRedirects = 5;
     private const int MaxLearnedTries = 8; // of a raw request, beyond one for each given address
 
@@ -24,6 +25,7 @@ internal sealed class RequestSender : IDisposable
     private readonly NodeDiscovery? discovery; // null if the client uses only the given addresses
     private readonly CancellationTokenSource disposal = new();
     private readonly Action<GacheException>? onRetry;
+    private readonly string? application;
     private readonly TimeSpan tryTimeout;
     private readonly bool failsFast;
     private readonly bool usesOnlyGivenAddresses;
@@ -35,6 +37,9 @@ internal sealed class RequestSender : IDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Timeout, MaxTimeout);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.TryTimeout, TimeSpan.Zero);
         (Timeout, tryTimeout, onRetry) = (options.Timeout, options.TryTimeout, options.OnRetry);
+        application = options.Application?.Trim().Trim('\uFEFF', '"', '\'');
+        if (application is "" || application.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            throw new ArgumentException("The name of the application is empty, or contains a space or a special character.");
         failsFast = options.FailsFastWhenUnreachable;
         usesOnlyGivenAddresses = options.UsesOnlyGivenAddresses;
         Clock = options.TimeProvider ?? LeaseClock.Instance;
@@ -48,6 +53,9 @@ internal sealed class RequestSender : IDisposable
     }
 
     public TimeProvider Clock { get; }
+
+    /// <summary>Finds the slots of keys.</summary>
+    public SlotRule Slots { get; } = new();
 
     /// <summary>How long a request is repeated.</summary>
     public TimeSpan Timeout { get; }
@@ -82,6 +90,7 @@ internal sealed class RequestSender : IDisposable
             throw new ArgumentException(
                 "The URI must be relative when the client has a token. This prevents sending the token to another host.", nameof(message));
         if (!message.Headers.Contains(RoutingHeader)) message.Headers.Add(RoutingHeader, "proxy");
+        if (application is not null && !message.Headers.Contains(ApplicationHeader)) message.Headers.Add(ApplicationHeader, application);
         for (int tries = 1; ; tries++)
         {
             ApiNode? node = isRelative ? nodes.Choose(null).Node : null;
@@ -91,6 +100,8 @@ internal sealed class RequestSender : IDisposable
                 for (int redirects = 0; ; redirects++)
                 {
                     message.RequestUri = uri;
+                    if (node is not null && await CheckApplicationAsync(node, cancel).ConfigureAwait(false) is { } refused)
+                        throw refused.Error!;
                     HttpResponseMessage response = await connections.SendAsync(message, cancel).ConfigureAwait(false);
                     if (node is not null) discovery?.Start();
                     if (redirects == MaxRedirects || IsForeign(node) || LocationOf(response, uri) is not { } location) return response;
@@ -194,20 +205,30 @@ internal sealed class RequestSender : IDisposable
         await nodes.FindNodeAsync(cancel).ConfigureAwait(false);
         using var timeout = new CancellationTokenSource(within, Clock);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token, Disposed);
-        int? slot = usesOnlyGivenAddresses ? null : request.Slot;
+        int? slot = !usesOnlyGivenAddresses && request.Key is { } key ? Slots.SlotOf(key) : null;
         (ApiNode node, bool mustForward) = nodes.Choose(slot);
         ApiNode first = node;
         using PeriodicTimer? probes = within > tryTimeout ? new PeriodicTimer(ProbeEvery, Clock) : null;
         if (probes is not null) _ = CancelIfSilentAsync(probes, () => node, end);
         ApiReply reply;
+        bool isSent = false;
         try
         {
             for (int redirects = 0; ; redirects++)
             {
+                isSent = false;
+                if (await CheckApplicationAsync(node, end.Token).ConfigureAwait(false) is { } refused)
+                {
+                    reply = refused with { Request = request };
+                    break;
+                }
+
+                isSent = true;
                 using HttpRequestMessage message = CreateMessage(request, node, mustForward);
                 Uri asked = message.RequestUri!;
                 HttpResponseMessage response = await connections.SendAsync(message, end.Token).ConfigureAwait(false);
                 discovery?.Start();
+                if (Slots.TryLearn(response.Headers) && slot is not null) slot = Slots.SlotOf(request.Key!.Value);
                 if (request.IsStreamed && response.Content.Headers.ContentType?.MediaType == "text/event-stream")
                     return new ApiReply(request, node.Name) { Status = (int)response.StatusCode, Stream = response };
 
@@ -235,7 +256,7 @@ internal sealed class RequestSender : IDisposable
             if (cancel.IsCancellationRequested) nodes.Failed(node, slot, hasAnswered: true);
             cancel.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(Disposed.IsCancellationRequested, typeof(GacheClient));
-            reply = new ApiReply(request, node.Name) { Error = NodeConnections.Describe(failure, node.Name, request.IsWrite) };
+            reply = new ApiReply(request, node.Name) { Error = NodeConnections.Describe(failure, node.Name, request.IsWrite && isSent) };
         }
 
         if (reply.Status is not (0 or 307 or >= 500))
@@ -247,6 +268,20 @@ internal sealed class RequestSender : IDisposable
         nodes.Failed(node, slot, hasAnswered: reply.Status != 0);
         if (first != node) nodes.Failed(first, null, hasAnswered: true); // it may be cut off, and name an old leader
         return reply;
+    }
+
+    /// <summary>Asks a node once whether it knows the named application. An earlier version would use the ordinary keys.</summary>
+    /// <returns>Null if requests may go there, else the refusal.</returns>
+    private async ValueTask<ApiReply?> CheckApplicationAsync(ApiNode node, CancellationToken cancel)
+    {
+        if (application is null || node.KnowsApplication) return null;
+        var question = new ApiRequest("login", HttpMethod.Get, "/access/me");
+        using HttpRequestMessage message = CreateMessage(question, node, mustForward: true);
+        using HttpResponseMessage response = await connections.SendAsync(message, cancel).ConfigureAwait(false);
+        ApiReply reply = await ApiReply.ReadAsync(question, node.Name, response, Clock, cancel).ConfigureAwait(false);
+        if (node.KnowsApplication = Slots.TryLearn(response.Headers)) return null;
+        string why = $"{node.Name} runs a version that cannot act as an application. Update all nodes, and run gache cluster upgrade";
+        return reply with { Error = reply.Error ?? new GacheException("member-too-old", why) { Address = node.Name } };
     }
 
     /// <summary>Ends a long wait at a node that has stopped. Keep-alive does not notice a paused process.</summary>
@@ -285,13 +320,14 @@ internal sealed class RequestSender : IDisposable
         },
     };
 
-    private static HttpRequestMessage CreateMessage(ApiRequest request, ApiNode node, bool mustForward)
+    private HttpRequestMessage CreateMessage(ApiRequest request, ApiNode node, bool mustForward)
     {
         var message = new HttpRequestMessage(request.Method, node.Origin + request.Target);
         if (!request.Body.IsEmpty) message.Content = new ReadOnlyMemoryContent(request.Body);
 
         // No node forwards a watch. One without a cluster port must be free to redirect it.
         if (!request.IsStreamed) message.Headers.TryAddWithoutValidation(RoutingHeader, mustForward ? "proxy" : "redirect");
+        if (application is not null) message.Headers.TryAddWithoutValidation(ApplicationHeader, application);
         if (request.IdempotencyKey is { } id) message.Headers.TryAddWithoutValidation("Idempotency-Key", id);
         if (request.Header is var (name, value)) message.Headers.TryAddWithoutValidation(name, value);
         return message;

@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using Gache.Store.Slots;
 
 namespace Gache.Client.Transport;
 
 /// <summary>Numbers the writes of each slot, so that each Idempotency-Key releases the answers of ended writes. See DESIGN.md.</summary>
+/// <param name="slots">Finds the slot of a key.</param>
 /// <param name="release">Makes one more write on each of these keys, which changes nothing. It must not throw.</param>
-internal sealed class WriteSessions(Func<WriteSessions, GacheBytes[], Task> release)
+internal sealed class WriteSessions(SlotRule slots, Func<WriteSessions, GacheBytes[], Task> release)
 {
     private const int SessionDigits = 20;
     private const int LeastLeftOfSlot = 4; // a write that releases fewer answers is not worth its cost
@@ -22,7 +22,7 @@ internal sealed class WriteSessions(Func<WriteSessions, GacheBytes[], Task> rele
     /// <param name="key">The key whose slot keeps the answer. It must not change until the write has ended.</param>
     public NumberedWrite Begin(GacheBytes key)
     {
-        int slot = Slot.Of(key.Span);
+        int slot = slots.SlotOf(key);
         Session? session;
         uint number, floor;
         lock (gate)

@@ -10,8 +10,8 @@ internal sealed record ApiRequest(string Name, HttpMethod Method, string Target)
 
     public ReadOnlyMemory<byte> Body { get; init; }
 
-    /// <summary>The slot whose owner should get the request; null if any node serves it.</summary>
-    public int? Slot { get; init; }
+    /// <summary>The key whose owner should get the request; null if any node serves it.</summary>
+    public GacheBytes? Key { get; init; }
 
     /// <summary>A condition, or the position of a watch.</summary>
     public (string Name, string Value)? Header { get; init; }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Gache.Store.Slots;
 
 namespace Gache.Client.Wire;
 
@@ -52,7 +51,7 @@ internal static class KeyRequests
         return new ApiRequest(OperationJson.NameOf(kind), method, target)
         {
             Body = operation.Value.Memory,
-            Slot = Slot.Of(operation.Key.Span),
+            Key = operation.Key,
             IsWrite = kind != GacheOperationKind.Get,
             IdempotencyKey = idempotencyKey,
             Header = operation.Condition switch

@@ -70,7 +70,7 @@ internal sealed class AccessRules
                     ? known
                     : new Grant(application.Name, Password, Application.Rights, ends: null, keeper) { Application = application.Id };
                 rules.logins[login] = (hash, grant);
-                if (hash != Borrowed) rules.byHash[hash] = grant;
+                if (hash != Borrowed) rules.byHash[grant.PasswordHash = hash] = grant;
             }
         }
 
@@ -100,7 +100,9 @@ internal sealed class AccessRules
         byHash.Count > 0 && byHash.GetValueOrDefault(HashOf(token)) is { HasEnded: false } grant ? grant : null;
 
     /// <summary>Returns the rights of a user that another node names; null if the token or the user is gone.</summary>
-    public Grant? Find(ForwardedLogin login) => login.Token.Length == 0 ? Anyone : Find(login.Name, login.Token);
+    public Grant? Find(ForwardedLogin login) => login.Token.Length == 0
+        ? Anyone
+        : Find(login.Name, login.Token) ?? (byHash.GetValueOrDefault(login.Token) is { HasEnded: false } grant ? grant : null);
 
     /// <summary>Returns the rights of a user, or null. They outlive its passwords, and end when it is turned off or removed.</summary>
     /// <remarks>This checks no login: a user that is off has them, too.</remarks>

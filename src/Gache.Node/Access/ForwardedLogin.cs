@@ -5,6 +5,6 @@ namespace Gache.Node.Access;
 /// if the node that forwarded it is paused or cut off.
 /// </summary>
 /// <param name="Document">The number of the document that allowed the request.</param>
-/// <param name="Token">The id of the user's token; empty if there is none.</param>
+/// <param name="Token">The id of the user's token, or the hash of an application's password; empty if there is none.</param>
 /// <param name="Name">The user's name.</param>
 internal sealed record ForwardedLogin(ulong Document, string Token, string Name);

@@ -55,6 +55,9 @@ internal sealed class Grant
     /// <summary>The id of the client's token; empty if there was none.</summary>
     public string Token { get; }
 
+    /// <summary>The hash of an application's password; null for any other login. Other nodes find the login by it.</summary>
+    public string? PasswordHash { get; set; }
+
     /// <summary>When the token ends; null for never.</summary>
     public DateTimeOffset? Ends { get; }
 

@@ -157,6 +157,9 @@ internal sealed class ApplicationCounters
         return Interlocked.Add(ref connections, change);
     }
 
+    /// <summary>Counts an HTTP request on keys that has begun (1) or ended (-1) as a connection. Returns the new number.</summary>
+    public int CountRequest(int change) => Interlocked.Add(ref connections, change);
+
     /// <summary>Counts a command that has held its shard for so many microseconds.</summary>
     public void CountCall(long runMicroseconds, bool hasFailed, bool isRefused)
     {

@@ -72,7 +72,8 @@ internal static class ManyWire
         byte[] prefix = reader.ReadBlob().ToArray();
         byte flags = reader.ReadByte();
         bool isGood = reader.IsValid && reader.Remaining == 0 && !from.IsEnd && lastSlot < Slot.Count
-            && maxKeys <= ScanQuery.MaxKeysOfPage && maxBytes <= ScanQuery.MaxBytesOfPage && prefix.Length <= StoreLimits.MaxKeyBytes;
+            && maxKeys <= ScanQuery.MaxKeysOfPage && maxBytes <= ScanQuery.MaxBytesOfPage
+            && prefix.Length <= StoreLimits.MaxPrefixedKeyBytes;
         if (!isGood || flags > (PassesForeignFlag | WithExpiryFlag)) return null;
         return new ScanQuery(prefix, from, lastSlot, maxKeys, (int)maxBytes, withValues, (flags & PassesForeignFlag) != 0)
         {

@@ -1,5 +1,7 @@
+using System.Globalization;
 using Gache.Cluster.Calls;
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Node.Requests;
 
@@ -17,12 +19,19 @@ internal sealed record ForwardedRequest(
 
     private const int MaxHeaders = 64;
 
+    /// <summary>The scope of the keys that the request names.</summary>
+    /// <remarks>
+    /// An application's id follows the method, as in <c>PUT@17</c>. An earlier version would ignore a header, and use the ordinary keys.
+    /// It refuses such a method with 405.
+    /// </remarks>
+    public Scope Scope { get; init; }
+
     /// <summary>Encodes the request as the body of a <see cref="CallKind.Forward"/>.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
         var writer = new ByteWriter(Target.Length + Body.Length + 1024);
         writer.WriteByte((byte)Hops);
-        writer.WriteText(Method);
+        writer.WriteText(Scope.IsApplication ? string.Create(CultureInfo.InvariantCulture, $"{Method}@{Scope.Application}") : Method);
         writer.WriteText(Target);
         WriteHeaders(writer, Headers);
         writer.WriteBlob(Body.Span);
@@ -39,7 +48,12 @@ internal sealed record ForwardedRequest(
         if (!TryReadHeaders(ref reader, out List<KeyValuePair<string, string>> headers)) return null;
         ReadOnlyMemory<byte> body = ReadLastBlob(ref reader, bytes);
         bool isGood = reader.IsValid && reader.Remaining == 0 && hops > 0 && target.StartsWith('/') && method.Length is > 0 and < 16;
-        return isGood ? new ForwardedRequest(hops, method, target, headers, body) : null;
+        int mark = method.IndexOf('@', StringComparison.Ordinal);
+        if (mark < 0) return isGood ? new ForwardedRequest(hops, method, target, headers, body) : null;
+        return isGood && int.TryParse(method.AsSpan(mark + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int id)
+            && id <= Databases.MaxApplication
+            ? new ForwardedRequest(hops, method[..mark], target, headers, body) { Scope = Scope.Of(id) }
+            : null;
     }
 
     /// <summary>Reads the last blob of a message without copying it.</summary>

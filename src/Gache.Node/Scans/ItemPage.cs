@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Gache.Commands;
 using Gache.Commands.Types;
+using Gache.Store;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 
@@ -30,8 +31,9 @@ internal sealed record ItemPage(CollectionSize Size, List<ReadOnlyMemory<byte>[]
     /// <summary>Returns a command on a key.</summary>
     public static Invocation Command(CommandTemplate template, byte[] key)
     {
-        byte[][] arguments = template.For(key);
-        return new(CommandTable.Find(arguments[0])!, RespArgs.Of([.. arguments]));
+        (int database, ReadOnlyMemory<byte> name) = Databases.Split(key);
+        byte[][] arguments = template.For(name.ToArray());
+        return new(CommandTable.Find(arguments[0])!, RespArgs.Of([.. arguments])) { Database = database };
     }
 
     /// <summary>Makes the page from the replies to <see cref="CommandsFor"/>, in version 2 of the protocol.</summary>

@@ -29,14 +29,15 @@ internal static class ScanCursor
     /// <summary>Finds the long key that a cursor stands for. If that key is gone, the keys with its beginning come again.</summary>
     /// <param name="position">A result of <see cref="Parse"/>.</param>
     /// <param name="prefix">The prefix of the listing. The caller has the right to it.</param>
+    /// <param name="hiddenBytes">The bytes at the beginning of each key that were not in the cursor.</param>
     /// <param name="isInKeyOrder">True if the cursor names no slot.</param>
     /// <param name="pages">Reads keys.</param>
     /// <param name="gone">Cancelled when nobody waits any more.</param>
     public static async ValueTask<(ScanPosition? Position, RequestFailure? Stop)> ExpandAsync(
-        ScanPosition? position, byte[] prefix, bool isInKeyOrder, KeyPages pages, CancellationToken gone)
+        ScanPosition? position, byte[] prefix, int hiddenBytes, bool isInKeyOrder, KeyPages pages, CancellationToken gone)
     {
-        if (position is not { After.Length: > StoreLimits.MaxKeyBytes } given) return (position, null);
-        ReadOnlyMemory<byte> beginning = given.After[..StoreLimits.MaxKeyBytes];
+        if (position is not { } given || given.After.Length <= hiddenBytes + StoreLimits.MaxKeyBytes) return (position, null);
+        ReadOnlyMemory<byte> beginning = given.After[..(hiddenBytes + StoreLimits.MaxKeyBytes)];
         SlotSpan span = isInKeyOrder ? SlotSpan.Of(beginning.ToArray()) : new SlotSpan(given.Slot, given.Slot);
         var bounds = new PageBounds(span.Last, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
         for (ScanPosition from = span.Begin(null); beginning.Span.StartsWith(prefix) && !gone.IsCancellationRequested;)
@@ -44,7 +45,10 @@ internal static class ScanCursor
             var merge = new ScanMerge(from, span.Last, bounds.MaxKeys, bounds.MaxBytes);
             if (await pages.ReadAsync(merge, beginning, bounds, gone).ConfigureAwait(false) is { } stop) return (null, stop);
             foreach (ScannedKey key in merge.Keys)
-                if (Shorten(key.Key).Span.SequenceEqual(given.After.Span)) return (given with { After = key.Key }, null);
+            {
+                if (Shorten(key.Key[hiddenBytes..]).Span.SequenceEqual(given.After.Span[hiddenBytes..]))
+                    return (given with { After = key.Key }, null);
+            }
 
             if (merge.IsComplete) break;
             from = merge.Position;

@@ -57,6 +57,16 @@ internal static class Refusals
         + "Each record is kept for ten minutes. Try later, or write without Idempotency-Key",
         RetryAfter: TimeSpan.FromSeconds(10));
 
+    public static readonly Refusal IdempotencyShareFull = IdempotencyFull with
+    {
+        Detail = "this application has used its share of the shard's idempotency records. "
+            + "Each record is kept for ten minutes. Try later, or write without Idempotency-Key",
+    };
+
+    public static readonly Refusal KeyNeedsUpgrade = new(
+        RefusalCode.MemberTooOld,
+        "an application can use such a long key or prefix only after the upgrade is complete. Run gache cluster upgrade");
+
     public static readonly Refusal NotServed = new(
         RefusalCode.NotServed, "this shard does not serve the key's slot. Ask the shard that owns it", RetryAfter: TimeSpan.FromSeconds(1));
 

@@ -38,6 +38,11 @@ internal sealed class AnswerSpace(StepState state)
     public bool Admits(byte[] command, int proposed, long storeBytes, long historyBytes, long boundBytes)
     {
         long excess = store.IdempotencyCount + proposed - LimitAt(storeBytes + historyBytes, boundBytes);
+
+        // An application may keep as much as is still free. So one takes at most half, and any number of them leave a rest for others.
+        if (Command.ScopeOf(command) is { IsApplication: true } owner && store.AnswersOf(owner) is var own)
+            excess += proposed + Math.Max(own.Count, own.Bytes / MeanAnswerBytes);
+
         return excess < 0
             || (excess < Math.Min(most / 8, boundBytes / 32 / SmallAnswerBytes) && Command.TakesLock(command))
             || (excess < Math.Min(most / 16, boundBytes / 64 / MeanAnswerBytes) && store.Releases(command))

@@ -156,6 +156,7 @@ internal sealed class ApiHost : IAsyncDisposable
         var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page, app.Lifetime.ApplicationStopping)
         {
             AnswerCommands = commands.AnswerAsync,
+            MaxConnectionsOf = scope => redis.Api.Host.MaxConnectionsOf(scope.Application),
         };
         var tracing = RequestTracing.Open(settings.OtlpEndpoint, settings, log: log.CreateLogger<RequestTracing>());
         RequestDelegate answer = tracing is null ? dispatcher.AnswerAsync : RequestTracing.Around(dispatcher.AnswerAsync);

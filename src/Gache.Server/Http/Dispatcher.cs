@@ -1,4 +1,5 @@
 using Gache.Node.Access;
+using Gache.Node.Applications;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Operate;
@@ -24,6 +25,7 @@ using Gache.Server.Http.Top;
 using Gache.Server.Http.Watch;
 using Gache.Server.Metrics;
 using Gache.Server.Ui;
+using Gache.Store;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -61,6 +63,7 @@ internal sealed partial class Dispatcher
     private readonly OpenApiPage openApi;
     private readonly DocsPage docs;
     private readonly AccessGate gate;
+    private readonly ApplicationGate applicationGate;
     private readonly AccessEndpoint access;
 
     private volatile bool isStopping;
@@ -71,6 +74,8 @@ internal sealed partial class Dispatcher
     {
         (this.settings, this.node, this.metrics, log) = (settings, node, metrics, node.Log);
         gate = new AccessGate(node.Logins, () => node.AccessLog, Route);
+        applicationGate = new ApplicationGate(node, scope => MaxConnectionsOf!(scope), (context, grant, permit) =>
+            RouteChecked(context, Target.Parse(RawTarget.Of(context)), grant, grant.Scope, permit));
         access = new AccessEndpoint(settings.Access, node.Logins.Keeper, () => node.AccessLog, TimeProvider.System);
         requests = new RequestLog(node.Timer, counters, () => node.Shard, log, () => node.AccessLog);
         origins = new OriginRule(settings);
@@ -100,6 +105,9 @@ internal sealed partial class Dispatcher
 
     /// <summary>Answers the requests at a <see cref="RedisPath"/>.</summary>
     public required RedisRequestDelegate AnswerCommands { get; init; }
+
+    /// <summary>Returns the most connections that an application may have at this node.</summary>
+    public required Func<Scope, int> MaxConnectionsOf { get; init; }
 
     /// <summary>Makes <c>/readyz</c> say that the node is stopping, so that load balancers send no more requests.</summary>
     /// <remarks>It ends all backups, because they may take long.</remarks>
@@ -169,7 +177,7 @@ internal sealed partial class Dispatcher
     private void End(HttpContext context, long began)
     {
         requests.Ended(context, began);
-        if (node.Top.Sample is { } sample) HttpSampling.Count(sample, context, node.Timer.Now - began);
+        if (node.Top.Sample is { } sample) HttpSampling.Count(sample, context, RequestScope.Of(context), node.Timer.Now - began);
     }
 
     private Task Route(HttpContext context)
@@ -186,21 +194,32 @@ internal sealed partial class Dispatcher
         {
             if (origins.Check(context) is { } answered) return answered;
             if (settings.HasTls && ConnectionLogin.Of(context).Trust.Refusal is { } why)
-                return UntrustedRequest.Refuse(context, target.Path, isKey, why) ?? RouteRest(context, target, Grant.Nobody, null);
+                return UntrustedRequest.Refuse(context, target.Path, isKey, why) ?? RouteRest(context, target, Grant.Nobody, default, null);
             if (node.Access is { IsBehind: true } behind && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, behind);
+            if (node.Access is null && ApplicationGate.IsNamedIn(context)) return ApplicationChanges.Unknown.SendAsync(context);
             if (node.Access is null) permit = (grant = node.Logins.Keeper.DormantGrant).Present;
             else if (gate.Check(context, target.Path, isKey, out grant, out permit) is { } refused) return refused;
+            return grant.Scope.IsApplication
+                ? applicationGate.AnswerAsync(context, grant, permit)
+                : RouteChecked(context, target, grant, Scope.Ordinary, permit);
         }
-        else if (isKey && node.Access is { } copy && LoginHeader.Read(context) is { } login)
+
+        if (isKey && node.Access is { } copy && LoginHeader.Read(context) is { } login)
         {
             if (copy.IsCatchingUpTo(login.Document) && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, copy, login.Document);
             if (copy.Find(login) is not { } known) return EndedRights.OfLogin.SendAsync(context);
             grant = known;
         }
 
-        if (!isKey) return RouteRest(context, target, grant, permit);
+        return RouteChecked(context, target, grant, RequestScope.Of(context), permit);
+    }
+
+    /// <summary>Chooses the endpoint. Each one checks the rights for a name, and then finds that name's key in the scope.</summary>
+    private Task RouteChecked(HttpContext context, Target target, Grant grant, Scope scope, Permit? permit)
+    {
+        if (!target.Path.StartsWith(KeyPrefix, StringComparison.Ordinal)) return RouteRest(context, target, grant, scope, permit);
         return node.Shard is { } ready
-            ? keys.AnswerAsync(context, grant, ready, target.Path[KeyPrefix.Length..], target.Query)
+            ? keys.AnswerAsync(context, grant, scope, ready, target.Path[KeyPrefix.Length..], target.Query)
             : ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "the node is starting");
     }
 
@@ -212,7 +231,7 @@ internal sealed partial class Dispatcher
         await Route(context).ConfigureAwait(false);
     }
 
-    private Task RouteRest(HttpContext context, Target target, Grant grant, Permit? permit)
+    private Task RouteRest(HttpContext context, Target target, Grant grant, Scope scope, Permit? permit)
     {
         if (settings.RefusalOfPath(target.Path) is { } turnedOff) return turnedOff.SendAsync(context);
         switch (target.Path)
@@ -238,12 +257,12 @@ internal sealed partial class Dispatcher
             case "/docs/scalar.js": return ScalarScript.AnswerAsync(context);
             case "/key":
                 return ProblemAnswer.SendAsync(context, ProblemTable.KeyEmpty, "the key is empty. Put the key in the path: /key/{key}");
-            case "/keys" or "/batch" or "/txn": return many.AnswerAsync(context, grant, node.Shard, target.Path, target.Query);
+            case "/keys" or "/batch" or "/txn": return many.AnswerAsync(context, grant, scope, node.Shard, target.Path, target.Query);
             case "/backup": return backups.AnswerAsync(context, Judged(permit), node.Shard, target.Query);
             case "/backup/done": return BackupEndpoint.NoteDoneAsync(context, node.Live);
             case "/backup/archive": return backups.NoteArchiveAsync(context, node.Live, target.Query);
             case "/watch":
-                return watch.AnswerAsync(context, grant, node.Shard, node.Watches, target.Query.ToString());
+                return watch.AnswerAsync(context, grant, scope, node.Shard, node.Watches, target.Query.ToString());
             case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members":
             case "/cluster/transfer" or "/cluster/upgrade" or "/cluster/maintenance" or "/cluster/voters":
                 return operators.AnswerAsync(context, grant, Judged(permit), node.Shard, target.Path, target.Query);

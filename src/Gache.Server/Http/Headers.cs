@@ -19,6 +19,12 @@ internal static class Headers
     public const string ExpiresIn = "Gache-Expires-In";
     public const string IdempotencyKey = "Idempotency-Key";
 
+    /// <summary>Names the application as which an administrator acts.</summary>
+    public const string Application = "Gache-Application";
+
+    /// <summary>Tells a client that routes by itself how the names of its application get their slots.</summary>
+    public const string Slots = "Gache-Slots";
+
     /// <summary>The id of the last event that a returning client has received.</summary>
     public const string LastEventId = "Last-Event-ID";
 

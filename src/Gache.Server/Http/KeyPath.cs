@@ -18,10 +18,12 @@ internal readonly ref struct KeyPath
     private static readonly SearchValues<char> Suspicious = SearchValues.Create("%.");
 
     private readonly ReadOnlySpan<char> raw;
+    private readonly ReadOnlySpan<byte> prefix;
 
-    private KeyPath(ReadOnlySpan<char> raw, int length)
+    private KeyPath(ReadOnlySpan<char> raw, int length, ReadOnlySpan<byte> prefix = default)
     {
         this.raw = raw;
+        this.prefix = prefix;
         Length = length;
     }
 
@@ -47,8 +49,19 @@ internal readonly ref struct KeyPath
         return null;
     }
 
+    /// <summary>Returns the key that the store has for this name in a database.</summary>
+    public KeyPath In(int database)
+    {
+        ReadOnlySpan<byte> hidden = Databases.PrefixOf(database);
+        return new KeyPath(raw, hidden.Length + Length, hidden);
+    }
+
     /// <summary>Writes the bytes of the key. <paramref name="destination"/> must be exactly <see cref="Length"/> long.</summary>
-    public void CopyTo(Span<byte> destination) => PercentDecoding.Decode(raw, destination);
+    public void CopyTo(Span<byte> destination)
+    {
+        prefix.CopyTo(destination);
+        PercentDecoding.Decode(raw, destination[prefix.Length..]);
+    }
 
     /// <summary>Returns the key in a new array.</summary>
     public byte[] ToArray()

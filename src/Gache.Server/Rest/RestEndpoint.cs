@@ -141,7 +141,8 @@ internal sealed class RestEndpoint(RedisListener listener)
         if (commands.MayWait) HalfClose.EndsRequest(context); // a client that has gone must not get an item
         await connection.Commands.FlushAsync().ConfigureAwait(false);
         if (!commands.IsEndless) await connection.Commands.CompleteAsync().ConfigureAwait(false);
-        _ = connection.ServeAsync(listener, context.Request.Headers.Authorization.Count > 0 && !grant.IsOpen ? grant : null, memory);
+        bool hasLogin = grant.Scope.IsApplication || (context.Request.Headers.Authorization.Count > 0 && !grant.IsOpen);
+        _ = connection.ServeAsync(listener, hasLogin ? grant : null, memory);
         return true;
     }
 

@@ -59,9 +59,11 @@ public readonly struct CommandDraft
     {
         if (idempotencyKey.IsEmpty) return;
         Span<byte> digest = Bytes.AsSpan(valueOffset - IdempotencyDigest.Bytes, IdempotencyDigest.Bytes);
+        Scope owner = Scope.OfKey(Key);
         IdempotencyDigest.WriteIdentity(Key, idempotencyKey.Span, digest);
+        IdempotencyDigest.WriteOwner(owner, digest);
         int end = valueOffset + valueLength;
         IdempotencyDigest.WriteFingerprint(Bytes.AsSpan(0, end), digest[IdempotencyDigest.IdentityBytes..]);
-        if (end < Bytes.Length) WriteNumber.WriteTo(Bytes, idempotencyKey.Span);
+        if (end < Bytes.Length) WriteNumber.WriteTo(Bytes, idempotencyKey.Span, owner);
     }
 }

@@ -49,6 +49,9 @@ public static class FeatureGates
     /// <summary>The version of a missing key says since when it is missing. A peer without this would take it for changed.</summary>
     public const uint WatchesMissingKeys = 11;
 
+    /// <summary>An application's prefix does not count for the length of a key in a transaction, or of a prefix that is deleted.</summary>
+    public const uint PrefixedKeys = 11;
+
     /// <summary>Small plain writes share an entry of the log.</summary>
     public const uint JoinedWrites = 11;
 

@@ -36,9 +36,10 @@ internal readonly ref struct WriteNumber
     public static int LengthFor(ReadOnlySpan<byte> idempotencyKey) => TryEncode(idempotencyKey, stackalloc byte[Bytes]) ? Bytes : 0;
 
     /// <summary>Writes the content of a numbered Idempotency-Key into the last bytes of a command, and sets the flag.</summary>
-    public static void WriteTo(Span<byte> command, ReadOnlySpan<byte> idempotencyKey)
+    public static void WriteTo(Span<byte> command, ReadOnlySpan<byte> idempotencyKey, Scope owner)
     {
         TryEncode(idempotencyKey, command[^Bytes..]);
+        IdempotencyDigest.SeparateSession(owner, command[^Bytes..][..SessionBytes]);
         command[1] |= Command.NumberedFlag;
     }
 

@@ -9,7 +9,7 @@ namespace Gache.Store.Scans;
 /// index.
 /// </summary>
 /// <param name="Prefix">
-/// The prefix of the keys: up to <see cref="StoreLimits.MaxKeyBytes"/> bytes. From feature level 3 on,
+/// The prefix of the keys: up to <see cref="StoreLimits.MaxPrefixedKeyBytes"/> bytes. From feature level 3 on,
 /// reserved keys stay unless the prefix is reserved itself.
 /// </param>
 /// <param name="From">The position to continue from.</param>
@@ -45,7 +45,7 @@ public sealed record DeleteRangeCommand(ReadOnlyMemory<byte> Prefix, ScanPositio
         byte[] prefix = reader.ReadBytes(reader.Remaining).ToArray();
         bool isGood = reader.IsValid && !from.IsEnd && lastSlot >= from.Slot && lastSlot < Slot.Count
             && maxKeys is > 0 and <= MaxKeysOfSlice && maxSlots is > 0 and <= ScanQuery.MaxSlotsOfPage
-            && prefix.Length <= StoreLimits.MaxKeyBytes;
+            && prefix.Length <= StoreLimits.MaxPrefixedKeyBytes;
         return isGood ? new DeleteRangeCommand(prefix, from, lastSlot, maxKeys, maxSlots) : null;
     }
 

@@ -8,11 +8,11 @@ internal static class Crc16
 
     private static readonly ushort[] Tables = MakeTables(); // one after another: for the last byte of a step, for the one before it, and so on
 
-    public static int Compute(ReadOnlySpan<byte> bytes)
+    /// <summary>Returns the checksum of some bytes. <paramref name="crc"/> is that of the bytes before them.</summary>
+    public static int Compute(ReadOnlySpan<byte> bytes, int crc = 0)
     {
         // Each step waits for the one before, so few steps of many bytes take less time than many of one byte.
         ReadOnlySpan<ushort> tables = Tables;
-        int crc = 0;
         for (; bytes.Length >= Step; bytes = bytes[Step..])
         {
             crc = tables[(7 * 256) + (byte)((crc >> 8) ^ bytes[0])] ^ tables[(6 * 256) + (byte)(crc ^ bytes[1])]

@@ -25,7 +25,7 @@ public enum TxnOperationKind : byte
 
 /// <summary>One operation of a transaction.</summary>
 /// <param name="Kind">The kind of the operation.</param>
-/// <param name="Key">1 to <see cref="StoreLimits.MaxKeyBytes"/>.</param>
+/// <param name="Key">1 to <see cref="StoreLimits.MaxPrefixedKeyBytes"/>.</param>
 /// <param name="Value">Set: the value. Otherwise empty.</param>
 /// <param name="Counter">Add: the number to add, with its bounds. Otherwise the default.</param>
 /// <param name="TtlMilliseconds">
@@ -36,7 +36,7 @@ public sealed record TxnOperation(
     TxnOperationKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value = default, CounterTerms Counter = default, ulong TtlMilliseconds = 0, bool KeepsTtl = false);
 
 /// <summary>One comparison of a transaction. The first branch runs only if all comparisons hold.</summary>
-/// <param name="Key">1 to <see cref="StoreLimits.MaxKeyBytes"/>.</param>
+/// <param name="Key">1 to <see cref="StoreLimits.MaxPrefixedKeyBytes"/>.</param>
 /// <param name="Revision">The revision that the key must have, or null to check only whether the key exists.</param>
 /// <param name="Exists">If there is no revision: true if the key must exist, false if it must not.</param>
 public sealed record TxnCompare(ReadOnlyMemory<byte> Key, ulong? Revision, bool Exists = true);
@@ -54,7 +54,7 @@ public sealed record TxnCompare(ReadOnlyMemory<byte> Key, ulong? Revision, bool 
 /// <param name="Compare">The comparisons that must hold for <paramref name="Then"/>.</param>
 /// <param name="Then">The operations that run if all comparisons hold.</param>
 /// <param name="Else">The operations that run if a comparison does not hold.</param>
-/// <param name="IdempotencyKey">The Idempotency-Key: 1 to 64 bytes, or empty for none. It is valid for the first key's slot.</param>
+/// <param name="IdempotencyKey">The Idempotency-Key: 1 to 64 bytes, or empty for none. It is valid for the first key's slot and scope.</param>
 public sealed record TxnCommand(
     IReadOnlyList<TxnCompare> Compare, IReadOnlyList<TxnOperation> Then, IReadOnlyList<TxnOperation> Else, ReadOnlyMemory<byte> IdempotencyKey = default)
 {
@@ -104,6 +104,19 @@ public sealed record TxnCommand(
     public static bool SpansSlots(ReadOnlySpan<byte> command) =>
         (CommandKind)command[0] == CommandKind.Txn && (command[Command.HeadBytes] & TxnView.SpansSlotsFlag) != 0;
 
+    /// <summary>Returns the same transaction on the keys that its names have in a database.</summary>
+    public TxnCommand In(int database)
+    {
+        return database == 0 ? this : this with
+        {
+            Compare = [.. Compare.Select(one => one with { Key = Databases.KeyOf(database, one.Key) })],
+            Then = [.. Then.Select(Stored)],
+            Else = [.. Else.Select(Stored)],
+        };
+
+        TxnOperation Stored(TxnOperation one) => one with { Key = Databases.KeyOf(database, one.Key) };
+    }
+
     /// <summary>Encodes the transaction. Its time is 0 until <see cref="Command.StampTime"/> sets it.</summary>
     /// <exception cref="InvalidOperationException">The transaction exceeds a limit, or has no key.</exception>
     public byte[] Encode()
@@ -132,9 +145,11 @@ public sealed record TxnCommand(
         writer.Written.CopyTo(command);
         if (IdempotencyKey.IsEmpty) return command;
         Span<byte> digest = command.AsSpan(TxnView.DigestOffset, IdempotencyDigest.Bytes);
+        Scope owner = Scope.OfKey(Keys.First().Span);
         IdempotencyDigest.WriteIdentity(slot, IdempotencyKey.Span, digest);
+        IdempotencyDigest.WriteOwner(owner, digest);
         IdempotencyDigest.WriteFingerprint(command.AsSpan(0, writer.Length), digest[IdempotencyDigest.IdentityBytes..]);
-        if (writer.Length < command.Length) WriteNumber.WriteTo(command, IdempotencyKey.Span);
+        if (writer.Length < command.Length) WriteNumber.WriteTo(command, IdempotencyKey.Span, owner);
         return command;
     }
 

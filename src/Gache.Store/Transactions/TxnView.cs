@@ -83,6 +83,16 @@ internal readonly ref struct TxnView
         return true;
     }
 
+    /// <summary>Reads only the first key of a valid transaction.</summary>
+    public static ReadOnlySpan<byte> FirstKeyOf(ReadOnlySpan<byte> body)
+    {
+        TryReadDigest(body, out int slot, out ReadOnlySpan<byte> digest);
+        var reader = new ByteReader(body[(HeadBytes + digest.Length)..]);
+        if (reader.ReadBytes(3) is [0, ..])
+            return TryRead(body, slot, ref reader, out TxnOperationAt one) ? body.Slice(one.KeyAt, one.KeyLength) : default;
+        return TryRead(body, slot, ref reader, out TxnCompareAt compare) ? body.Slice(compare.KeyAt, compare.KeyLength) : default;
+    }
+
     /// <summary>Reads a whole transaction.</summary>
     /// <returns>False if the bytes are truncated, exceed a limit, or name a key of another slot without the flag for that.</returns>
     public static bool TryParse(ReadOnlySpan<byte> body, out TxnView txn)
@@ -150,7 +160,7 @@ internal readonly ref struct TxnView
     private static bool TryReadKey(ReadOnlySpan<byte> body, ref ByteReader reader, int length, ref int slot)
     {
         ReadOnlySpan<byte> key = reader.ReadBytes(length);
-        if (key.Length is 0 or > StoreLimits.MaxKeyBytes) return false;
+        if (key.Length is 0 or > StoreLimits.MaxPrefixedKeyBytes) return false;
         int first = slot;
         slot = Slots.Slot.Of(key);
         return slot == first || (body[0] & SpansSlotsFlag) != 0;

@@ -21,6 +21,10 @@ public sealed class PlainCost(KeyValueStore store)
     private readonly ByteWriter names = new();
     private long growth;
 
+    /// <summary>Returns true if an encoded command writes keys of an application that has a quota.</summary>
+    public bool HasQuota(ReadOnlySpan<byte> command) =>
+        store.Applications.HasQuotas && store.Applications.Find(Command.ScopeOf(command).Application) is { MaxBytes: > 0 };
+
     /// <summary>Returns the cost of an encoded command that <see cref="Command.NeedsSpace"/>.</summary>
     /// <param name="command">The command.</param>
     /// <param name="limits">The limits that are left. Finding an old value takes time, so far from them the length is the cost.</param>
@@ -28,7 +32,7 @@ public sealed class PlainCost(KeyValueStore store)
     public WriteCost Of(ReadOnlySpan<byte> command, in BatchLimits limits, bool isLogApplied = true)
     {
         var kind = (CommandKind)command[0];
-        bool isFar = command.Length < limits.FarBytes;
+        bool isFar = command.Length < limits.FarBytes && !HasQuota(command);
         if (isFar && (kind != CommandKind.SetDocument || limits.Indexed is null)) return new WriteCost { Bytes = command.Length };
 
         // The rest of a slot that is already handed over has no other place.

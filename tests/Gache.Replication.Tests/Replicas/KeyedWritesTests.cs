@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Replication.Proposals;
+using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Transactions;
 using Gache.Tests;
@@ -33,6 +34,28 @@ public sealed class KeyedWritesTests
         room.Until("all have forgotten", () => room.Seats.TrueForAll(seat => seat.Store.IdempotencyCount == 0), withinTicks: 50);
         Assert.Null(Write(room, Most).Refusal);
         room.Until("all hold the same", () => room.Seats.Select(seat => (seat.Store.AppliedIndex, seat.Store.Checksum)).Distinct().Count() == 1);
+    }
+
+    [Fact]
+    public void An_application_keeps_at_most_half_of_the_free_answers_and_can_still_lock_and_release()
+    {
+        using Room room = Room.With(1, Room.ReplicaSizes with { MaxIdempotencyRecords = 64 });
+        string shop = PrefixOf(1), blog = PrefixOf(Databases.OneSlotFlag + 2);
+        Assert.Null(Write(room, Add("gache:00112233445566778899:1:1", shop)).Refusal);
+        Assert.Equal([31, 16], [Fill(shop), Fill(blog)]);
+        Assert.Contains("its share", Write(room, Add("more", blog)).Refusal?.Detail, StringComparison.Ordinal);
+        Assert.Null(Write(room, Lock($"{blog}a")).Refusal);
+        Assert.Equal(15, Fill(""));
+
+        room.Time.Advance(TimeSpan.FromMinutes(12));
+        room.Until("it has forgotten", () => room.Leader.Store.IdempotencyCount == 0, withinTicks: 50);
+        Assert.Null(Write(room, Add("gache:00112233445566778899:2:2", shop)).Refusal);
+        Assert.Equal(31, Fill(shop));
+        Assert.Null(Write(room, Add("gache:00112233445566778899:3:3", shop)).Refusal);
+
+        static string PrefixOf(int id) => Encoding.Latin1.GetString(Databases.PrefixOf(Scope.Of(id).DatabaseOf(0)));
+
+        int Fill(string prefix) => Enumerable.Range(0, 99).First(i => Write(room, Add($"name{i}", prefix)).Refusal is not null);
     }
 
     [ThoroughFact]
@@ -73,7 +96,7 @@ public sealed class KeyedWritesTests
     [Fact]
     public void Answers_leave_memory_for_locks_in_a_small_store()
     {
-        using var empty = new Store.KeyValueStore();
+        using var empty = new KeyValueStore();
         using Room room = Room.With(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (512 << 10) });
         Refusal? refusal = null;
         for (int i = 0; refusal is null; i++) refusal = Write(room, i).Refusal;
@@ -84,7 +107,7 @@ public sealed class KeyedWritesTests
     [Fact]
     public void Large_answers_of_transactions_raise_the_alarm_and_leave_memory_for_locks()
     {
-        using var empty = new Store.KeyValueStore();
+        using var empty = new KeyValueStore();
         using Room room = Room.With(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (2 << 20) });
         room.Write("large", valueBytes: 6_000);
         TxnOperation[] operations =
@@ -152,7 +175,8 @@ public sealed class KeyedWritesTests
 
     private static byte[] Numbered(int number) => Add($"gache:00112233445566778899:{number}:{number}");
 
-    private static byte[] Add(string name) => Encode(CommandKind.Add, "c", name, new WriteOptions { Counter = new CounterTerms(1) });
+    private static byte[] Add(string name, string prefix = "") =>
+        Encode(CommandKind.Add, $"{prefix}c", name, new WriteOptions { Counter = new CounterTerms(1) });
 
     private static byte[] Lock(string key) => Encode(
         CommandKind.Put, key, "lock", new WriteOptions { Condition = new Condition { MustNotExist = true }, TtlMilliseconds = 30_000 });
@@ -160,7 +184,7 @@ public sealed class KeyedWritesTests
     private static byte[] Encode(CommandKind kind, string key, string name, WriteOptions options)
     {
         var draft = new CommandDraft(kind, key.Length, 0, options with { IdempotencyKey = Encoding.ASCII.GetBytes(name) });
-        Encoding.ASCII.GetBytes(key, draft.Key);
+        Encoding.Latin1.GetBytes(key, draft.Key);
         draft.Seal();
         return draft.Bytes;
     }

@@ -36,7 +36,7 @@ public sealed class BatchValuesTests
             node.Host.Parts.Top);
         using var answer = new MemoryStream();
         var context = new DefaultHttpContext { Response = { Body = answer }, Request = { Body = new MemoryStream([.. "{\"op\":\"set\",\"key\":\"a\",\"value\":\"1\"}\n"u8, .. System.Text.Encoding.ASCII.GetBytes(AllGets)]) } };
-        await batch.AnswerAsync(context, Grant.Open, node.Shard);
+        await batch.AnswerAsync(context, Grant.Open, Store.Scope.Ordinary, node.Shard);
         string[] lines = System.Text.Encoding.UTF8.GetString(answer.ToArray()).TrimEnd('\n').Split('\n');
         Assert.Equal("""{"status":201,"revision":2}""", lines[0]);
         Assert.Equal(Gets, lines[1..].Count(static line => line.Length > ValueBytes));

@@ -4,6 +4,7 @@ using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Reads;
+using Gache.Server.Tests.Applications;
 using Gache.Store;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -20,7 +21,8 @@ internal static class Collections
     public static async Task RunAsync(MemoryShard shard, string line, params string[] more)
     {
         RespArgs args = RespArgs.Of([.. line.Split(' ').Concat(more).Select(Encoding.Latin1.GetBytes)]);
-        var call = new CommandCall([new(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 8 << 20, 8 << 20) };
+        Invocation command = new(CommandTable.Find(args.Span(0))!, args) { Database = InsideApplication.Scope.DatabaseOf(0) };
+        var call = new CommandCall([command]) { Options = new(false, 8 << 20, 8 << 20) };
         var memory = new ByteBudget(1 << 30);
         var runner = new CommandRunner(TestNode.LoneRouter, TimeSpan.FromMinutes(1), memory, new CommandParts(memory, NullLogger.Instance));
         ShardResult[] ends = await runner.RunHereAsync(shard, TestNode.Free, [call], ReadLevel.Linearizable, isLong: true, null, default);

@@ -35,6 +35,9 @@ internal static class RedisCounts
     /// <summary>An application has called its own function.</summary>
     public const string ApplicationFunctions = "functions of applications that were called";
 
+    /// <summary>An application has written a key as HTTP clients do.</summary>
+    public const string PlainApplicationWrites = "plain writes of applications";
+
     /// <summary>A write was refused for the quota of its application.</summary>
     public const string QuotaRefusals = "writes that met a quota";
     public const string SettingChanges = "changes by CONFIG SET that were checked at once";

@@ -81,6 +81,7 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
         await own.SendAsync($"SELECT {CacheDatabase}", $"SET {redis.NewKey()} {redis.NewValue()}", $"SELECT {OrdinaryDatabase}")
             .ConfigureAwait(false);
         if (replies[2] is { IsExecuted: true, IsError: false }) tenant.Kept?.Add(fresh);
+        await WriteAsBatchAsync(tenant, own, shared).ConfigureAwait(false);
         if (tenant.Kept is [_, ..] kept && random.Pick(kept) is var key
             && (await own.SendAsync($"EXISTS {key}").ConfigureAwait(false))[0] is { IsExecuted: true, IsError: false } exists)
         {
@@ -93,6 +94,24 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
         RedisReply flush = (await own.SendAsync(random.Pick(["FLUSHDB", "FLUSHALL"])).ConfigureAwait(false))[0];
         if (flush.IsUnknown) tenant.Kept = null; // it may still come
         else if (!flush.IsError) tenant.Kept?.Clear();
+    }
+
+    /// <summary>Writes as an HTTP client does. All applications count the same session, so one could release another's answers.</summary>
+    private async Task WriteAsBatchAsync(Tenant tenant, RedisSocket own, string shared)
+    {
+        if (own.Node.Host.Access?.Rules?.Find(tenant.Password)?.Scope is not { } scope) return;
+        (string fresh, int database) = (redis.NewKey(), scope.DatabaseOf(OrdinaryDatabase));
+        string id = $"gache:00000000000000000001:{++tenant.Writes}:{tenant.Writes}";
+        RedisReply[] replies = await own.SendAsBatchAsync(
+        [
+            $"SET {shared} {tenant.Name} {database} {id}", $"SET {fresh} {redis.NewValue()} {database} once",
+            $"SET {redis.NewKey()} {redis.NewValue()} {scope.DatabaseOf(CacheDatabase)} once",
+        ]).ConfigureAwait(false);
+        if ($"{replies[0]}".Contains("REUSED", StringComparison.Ordinal))
+            redis.World.Fail(new("an application met a foreign Idempotency-Key", $"{tenant.Name} with {id}"));
+        if (replies[1] is not { IsExecuted: true, IsError: false }) return;
+        redis.Count(RedisCounts.PlainApplicationWrites);
+        tenant.Kept?.Add(fresh);
     }
 
     private enum TenantState
@@ -110,6 +129,8 @@ internal sealed class Tenants(RedisWorld redis, SeededRandom random) : IRedisWor
         public string Password => $"{AccessToken.Prefix}{Name}";
 
         public int Generation { get; set; }
+
+        public int Writes { get; set; }
 
         public TenantState State { get; set; }
 

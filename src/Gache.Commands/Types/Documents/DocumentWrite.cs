@@ -9,7 +9,7 @@ using Gache.Store.Effects;
 namespace Gache.Commands.Types.Documents;
 
 /// <summary>The write of a document over HTTP, as a command that only nodes send.</summary>
-/// <param name="Key">The key, in database 0.</param>
+/// <param name="Key">The stored key, in database 0 of any scope.</param>
 /// <param name="IsMerge">True to merge the text into an existing document, which keeps its expiry.</param>
 public sealed record DocumentWrite(ReadOnlyMemory<byte> Key, bool IsMerge)
 {
@@ -47,11 +47,16 @@ public sealed record DocumentWrite(ReadOnlyMemory<byte> Key, bool IsMerge)
             WriteRevisions(options, condition.NoneOf.GetValueOrDefault().Span);
         }
 
-        return new(WriteRow, RespArgs.Of("DOCUMENT.WRITE"u8.ToArray(), Key, Text, options.WrittenMemory));
+        (int database, ReadOnlyMemory<byte> name) = Databases.Split(Key);
+        return new(WriteRow, RespArgs.Of("DOCUMENT.WRITE"u8.ToArray(), name, Text, options.WrittenMemory)) { Database = database };
     }
 
     /// <summary>Returns a command that only reads the key's <see cref="DocumentState"/>.</summary>
-    public Invocation EncodeRead() => new(ReadRow, RespArgs.Of("DOCUMENT.STATE"u8.ToArray(), Key));
+    public Invocation EncodeRead()
+    {
+        (int database, ReadOnlyMemory<byte> name) = Databases.Split(Key);
+        return new(ReadRow, RespArgs.Of("DOCUMENT.STATE"u8.ToArray(), name)) { Database = database };
+    }
 
     private static void WriteRevisions(ByteWriter writer, ReadOnlySpan<ulong> revisions)
     {

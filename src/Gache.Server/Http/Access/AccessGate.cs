@@ -35,8 +35,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         + "Try again, or log in with the cluster key (--as)");
 
     private static readonly Declined NotForApplications = new(
-        ProblemTable.Forbidden,
-        $"the login of an application works only for Redis commands. Send them to POST {RedisPath.Root}, or use a Redis client");
+        ProblemTable.Forbidden, "an application cannot send this request, because it concerns the cluster. Use the login of an operator");
 
     /// <summary>Checks the rights of a request.</summary>
     /// <param name="context">The request.</param>
@@ -57,6 +56,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         if (logins.IsProtected && logins.KeepsOut(context.Connection.RemoteIpAddress))
             (fault, grant) = (Refused.Protected, login.Keep(null, Grant.Nobody));
 
+        if (fault is null && ApplicationGate.IsNamedIn(context)) fault = ApplicationGate.Borrow(context, logins.Keeper.Rules, ref grant);
         login.Permit = grant.Present;
         // Nodes repeat this request until they have joined.
         bool isJoin = (login.Trust.HasClusterKey || !logins.Keeper.HasKey) && path.StartsWith("/join", StringComparison.Ordinal);
@@ -66,7 +66,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
                 "unknown path. Use /key/{key} for keys, or GET / for an overview of the API");
         bool isForAll = needs == Rights.None && path is not "/access/me";
         if (fault is null && grant.IsAnonymous && needs != Rights.None) log()?.CountAnonymous(); // probes never log in
-        logins.Required?.CountUse(grant);
+        logins.Required?.CountUse(login.Grant!);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
         if (grant.Application != 0 && row is not { Apps: Apps.Yes }) return Refuse(context, login, NotForApplications);
         if (grant == Grant.Nobody && needs != Rights.None) return Refuse(context, login, Refused.NoPassword);

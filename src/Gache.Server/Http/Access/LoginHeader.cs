@@ -12,7 +12,7 @@ internal static class LoginHeader
         if (ForwardedHop.CountOf(context) > 0)
             return context.Request.Headers[Headers.Login].ToString() is { Length: > 0 } known ? known : null;
         return ConnectionLogin.Of(context).Grant is { Document: { } number } grant
-            ? string.Create(CultureInfo.InvariantCulture, $"{number} {grant.Token} {grant.Name}")
+            ? string.Create(CultureInfo.InvariantCulture, $"{number} {grant.PasswordHash ?? grant.Token} {grant.Name}")
             : null;
     }
 

@@ -56,7 +56,10 @@ internal sealed class OpenApiPage(ApiSettings settings)
                 "Errors are application/problem+json (RFC 9457) with the fields 'code', 'outcome' and 'retryable'. "
                 + "The outcome 'not-applied' guarantees that the request had no effect and will have none. "
                 + "An unknown path returns 404 path-unknown. A wrong method returns 405 method-not-allowed with an Allow header. "
-                + "In a path, {key} is the whole rest of the path, including slashes.");
+                + "In a path, {key} is the whole rest of the path, including slashes. "
+                + "The login of an application can send the operations with x-applications: true, and reaches only its own keys. "
+                + $"An administrator acts as an application with the header {Headers.Application}: NAME. "
+                + "An unknown name returns 404 user-unknown.");
             json.WriteStartObject("license");
             json.WriteString("name", "Apache-2.0");
             json.WriteString("identifier", "Apache-2.0");
@@ -99,6 +102,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WriteStringValue(operation.Group);
         json.WriteEndArray();
         if (settings.HasLogins) WriteSecurity(json, isOptional: operation.Needs == Rights.None);
+        json.WriteBoolean("x-applications", operation.Apps == Apps.Yes);
         if (operation.Parameters.Count > 0) WriteParameters(json, operation.Parameters);
         if (operation.Body is { } body)
         {

@@ -259,7 +259,7 @@ internal static class Operations
     /// <summary>All requests, in the order of the documents.</summary>
     public static IReadOnlyList<ApiOperation> All { get; } =
     [
-        new("GET", "/key/{key}", Rights.Read, Apps.No, Keys, "Read a key")
+        new("GET", "/key/{key}", Rights.Read, Apps.Yes, Keys, "Read a key")
         {
             Parameters =
             [
@@ -280,7 +280,7 @@ internal static class Operations
             Problems = OfReads,
             Curl = "-L -i ADDRESS/key/greeting",
         },
-        new("HEAD", "/key/{key}", Rights.Read, Apps.No, Keys, "Read a key's headers, without its value")
+        new("HEAD", "/key/{key}", Rights.Read, Apps.Yes, Keys, "Read a key's headers, without its value")
         {
             Parameters = [Key, .. QueryParameters.OfKey("HEAD"), QueryParameters.IfNoneMatch, QueryParameters.IfMatch],
             Answers =
@@ -291,7 +291,7 @@ internal static class Operations
             Problems = OfReads,
             Curl = "-L -I ADDRESS/key/greeting",
         },
-        new("POST", "/key/{key}", Rights.Write, Apps.No, Keys, "Set a key, increment a counter, or set a TTL")
+        new("POST", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Set a key, increment a counter, or set a TTL")
         {
             Words = "The request body is the new value, and can be empty. To increment a counter, use ?add= without a body. "
                 + "The response then contains the sum. To change only the TTL, use ?touch= without a body. "
@@ -311,7 +311,7 @@ internal static class Operations
             Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection, AnswerTooLarge],
             Curl = "-L -d 'some value' ADDRESS/key/greeting",
         },
-        new("PUT", "/key/{key}", Rights.Write, Apps.No, Keys, "Create or replace a key")
+        new("PUT", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Create or replace a key")
         {
             Parameters = [Key, .. QueryParameters.OfKey("PUT"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
             Body = new Content("*/*", ValueWords) { IsRequired = false, Examples = ["some value"] },
@@ -323,7 +323,7 @@ internal static class Operations
             Problems = OfPuts,
             Curl = "-L -X PUT -H 'If-None-Match: *' -d me 'ADDRESS/key/lock?ttl=30s&wait=1m'",
         },
-        new("PATCH", "/key/{key}", Rights.Write, Apps.No, Keys, "Change a part of a JSON document")
+        new("PATCH", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Change a part of a JSON document")
         {
             Words = "The key keeps its TTL. To create a document, use POST or PUT with ?type=json. "
                 + "These writes take no Idempotency-Key. Their response has no revision if the key has changed again meanwhile.",
@@ -340,7 +340,7 @@ internal static class Operations
             ],
             Curl = """-X PATCH -d '{"limits":{"cart":50}}' ADDRESS/key/shop""",
         },
-        new("DELETE", "/key/{key}", Rights.Write, Apps.No, Keys, "Remove a key")
+        new("DELETE", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Remove a key")
         {
             Words = "The request also succeeds if the key does not exist, so a retry does not fail.",
             Parameters = [Key, .. QueryParameters.OfKey("DELETE"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
@@ -348,7 +348,7 @@ internal static class Operations
             Problems = OfWrites,
             Curl = "-L -X DELETE ADDRESS/key/greeting",
         },
-        new("GET", "/watch", Rights.Read, Apps.No, Keys, "Watch one key, or all keys with a prefix")
+        new("GET", "/watch", Rights.Read, Apps.Yes, Keys, "Watch one key, or all keys with a prefix")
         {
             Words = "The response is a stream of Server-Sent Events. The first event is 'ready'. "
                 + "With initial=true, 'reset' and the current values come before it, without ids. "
@@ -367,7 +367,7 @@ internal static class Operations
             ],
             Curl = "-LN 'ADDRESS/watch?prefix=user:'",
         },
-        .. Read("/keys", Rights.Read, Apps.No, Keys, "List keys, page by page",
+        .. Read("/keys", Rights.Read, Apps.Yes, Keys, "List keys, page by page",
             QueryParameters.OfScan,
             [
                 new(200, "a page of keys, which can be short or empty. Every page except the last has a cursor", new Content(
@@ -394,7 +394,7 @@ internal static class Operations
                         + "Pass it to /watch as from= to receive every change since the listing began"))), Elsewhere,
             ],
             [.. OfPages, MemberTooOld], "'ADDRESS/keys?prefix=user:&limit=10&values=true'"),
-        new("DELETE", "/keys", Rights.Write, Apps.No, Keys, "Remove the keys that begin with a prefix")
+        new("DELETE", "/keys", Rights.Write, Apps.Yes, Keys, "Remove the keys that begin with a prefix")
         {
             Words = "The keys are deleted in batches, so the request is not atomic. "
                 + "If the deletion stops early, the response says how many keys were deleted.",
@@ -411,7 +411,7 @@ internal static class Operations
             Problems = [.. OfPages, PrefixRequired, HeaderUnsupported, Superseded, ProblemTable.Timeout, LeadershipLost],
             Curl = "-X DELETE 'ADDRESS/keys?prefix=tmp:&dry-run=true'",
         },
-        new("POST", "/batch", Rights.Read | Rights.Write, Apps.No, Keys, "Run a batch of independent commands")
+        new("POST", "/batch", Rights.Read | Rights.Write, Apps.Yes, Keys, "Run a batch of independent commands")
         {
             Words = $"Send one command per line, up to {ManyLimits.MaxLines} lines or {ManyLimits.MaxBatchBytes >> 20} MiB. "
                 + "Commands for the same key run in order. A failed command does not stop the other commands.",
@@ -433,7 +433,7 @@ internal static class Operations
             Problems = [ParameterUnknown, HeaderUnsupported, BodyMalformed, BodyIncomplete, BodyTooSlow, LengthRequired, BatchTooLarge, Overloaded, NotServing],
             Curl = "-L -d '{\"op\":\"add\",\"key\":\"visits\",\"value\":1}' ADDRESS/batch",
         },
-        new("POST", "/txn", Rights.Read | Rights.Write, Apps.No, Keys, "Run a transaction: check conditions and change keys atomically")
+        new("POST", "/txn", Rights.Read | Rights.Write, Apps.Yes, Keys, "Run a transaction: check conditions and change keys atomically")
         {
             Words = "All keys must be in one shard. Keys with the same {tag} are always in the same shard. "
                 + "If all comparisons are true, the operations in 'then' run. Otherwise the operations in 'else' run. "

@@ -31,7 +31,8 @@ internal sealed class KeyEndpoint(
     private readonly ReadKey reads = new(settings, router, packed);
 
     /// <summary>Answers a request whose path begins with <c>/key/</c>; <paramref name="rawKey"/> is what follows.</summary>
-    public Task AnswerAsync(HttpContext context, Grant grant, IShard shard, ReadOnlySpan<char> rawKey, ReadOnlySpan<char> rawQuery)
+    public Task AnswerAsync(
+        HttpContext context, Grant grant, Scope scope, IShard shard, ReadOnlySpan<char> rawKey, ReadOnlySpan<char> rawQuery)
     {
         string method = context.Request.Method;
         bool isRead = method == HttpMethods.Get || method == HttpMethods.Head;
@@ -42,11 +43,11 @@ internal sealed class KeyEndpoint(
             return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, $"a key takes {Allowed}");
         }
 
-        if (Check(context, rawKey, out KeyPath key) is { } badKey) return ProblemAnswer.SendAsync(context, badKey, WordsOf(badKey));
+        if (Check(context, rawKey, out KeyPath name) is { } badKey) return ProblemAnswer.SendAsync(context, badKey, WordsOf(badKey));
         if (KeyQuery.Parse(rawQuery, method, out KeyQuery query, out string detail) is { } badQuery)
             return ProblemAnswer.SendAsync(context, badQuery, detail);
         Rights rights = isRead ? Rights.Read : query.Counter is not null || query.ReadsValue ? Rights.Read | Rights.Write : Rights.Write;
-        if (PermitOf(grant, rights, key) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
+        if (PermitOf(grant, rights, name) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
         if (grant.User.Rules is not null || settings.Renamed is not null)
         {
             if (settings.RefusalOf(grant, RouteCommands.OfKey(method, isRead, query)) is { } forbidden) return forbidden.SendAsync(context);
@@ -54,6 +55,9 @@ internal sealed class KeyEndpoint(
             DocumentRight.Note(context, settings, grant);
         }
 
+        if (Databases.MaxNameBytes(query.Database) is var most && name.Length > most)
+            return ProblemAnswer.SendAsync(context, ProblemTable.KeyTooLong, $"the key exceeds this database's limit of {most} bytes");
+        KeyPath key = name.In(scope.DatabaseOf(query.Database));
         if (isRead) return Read(context, permit, shard, key.ToArray(), query);
         if (!ConditionHeaders.TryParse(context.Request.Headers, out Condition? condition))
             return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);
@@ -78,7 +82,7 @@ internal sealed class KeyEndpoint(
             KeepsTtl = query.Ttl.Keeps,
             IdempotencyKey = idempotencyKey,
         };
-        if (condition is not null && PermitOf(grant, Rights.Read, key) is null) context.Request.Headers[Headers.WriteOnly] = "1";
+        if (condition is not null && PermitOf(grant, Rights.Read, name) is null) context.Request.Headers[Headers.WriteOnly] = "1";
         if (query.ReadsValue) context.Features.Set(new ReadsValue());
         int slot = router.Cluster is null ? Router.NoSlot : SlotOf(key);
         var write = new KeyWrite(permit, kind, slot, options, WaitOf(context, query), query.ReadsValue);
@@ -116,19 +120,10 @@ internal sealed class KeyEndpoint(
     private static WaitTime? WaitOf(HttpContext context, in KeyQuery query) =>
         query.Wait == TimeSpan.Zero ? null : WaitTime.Begin(context, query.Wait, isForwarded: ForwardedHop.CountOf(context) > 0);
 
-    private Task Read(HttpContext context, Permit permit, IShard shard, byte[] key, in KeyQuery query)
-    {
-        if (query.Database > 0)
-        {
-            if (Databases.MaxNameBytes(query.Database) is var most && key.Length > most)
-                return ProblemAnswer.SendAsync(context, ProblemTable.KeyTooLong, $"the key exceeds this database's limit of {most} bytes");
-            key = Databases.KeyOf(query.Database, key).ToArray();
-        }
-
-        return query.Page is { } page ? items.AnswerAsync(context, permit, shard, key, page with { Level = query.Level })
-            : query is { Wait.Ticks: 0, MinRevision: 0 } ? Read(context, permit, shard, key, query, null)
-            : ReadWaiting(context, permit, shard, key, query);
-    }
+    private Task Read(HttpContext context, Permit permit, IShard shard, byte[] key, in KeyQuery query) =>
+        query.Page is { } page ? items.AnswerAsync(context, permit, shard, key, page with { Level = query.Level })
+        : query is { Wait.Ticks: 0, MinRevision: 0 } ? Read(context, permit, shard, key, query, null)
+        : ReadWaiting(context, permit, shard, key, query);
 
     private Task ReadWaiting(HttpContext context, Permit permit, IShard shard, byte[] key, in KeyQuery query)
     {
@@ -164,11 +159,11 @@ internal sealed class KeyEndpoint(
         router.SendToOwnerAsync(
             context, write.Permit, write.Slot, null, () => WriteHere(context, shard, write, KeyOf(context)), repeat: repeat);
 
-    /// <summary>Returns the key of a request that was checked before.</summary>
+    /// <summary>Returns the stored key of a write that was checked before.</summary>
     private static KeyPath KeyOf(HttpContext context)
     {
-        _ = Check(context, Target.Parse(RawTarget.Of(context)).Path[Dispatcher.KeyPrefix.Length..], out KeyPath key);
-        return key;
+        _ = Check(context, Target.Parse(RawTarget.Of(context)).Path[Dispatcher.KeyPrefix.Length..], out KeyPath name);
+        return name.In(RequestScope.Of(context).DatabaseOf(0));
     }
 
     /// <summary>Checks the key in the path. Only another node can name the key with the rights, which begins with byte 0.</summary>
@@ -194,7 +189,7 @@ internal sealed class KeyEndpoint(
     [SkipLocalsInit]
     private static int SlotOf(KeyPath key)
     {
-        Span<byte> bytes = stackalloc byte[KeyPath.MaxKeyBytes];
+        Span<byte> bytes = stackalloc byte[StoreLimits.MaxPrefixedKeyBytes];
         key.CopyTo(bytes[..key.Length]);
         return Slot.Of(bytes[..key.Length]);
     }

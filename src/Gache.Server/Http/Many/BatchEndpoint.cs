@@ -12,6 +12,7 @@ using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
+using Gache.Store;
 
 namespace Gache.Server.Http.Many;
 
@@ -34,7 +35,7 @@ internal sealed class BatchEndpoint(
     private int FlushAt => ManyLimits.BytesAtOnce / ApiSettings.LargestBufferBytes * settings.BufferBytes;
 
     /// <summary>Answers the request.</summary>
-    public async Task AnswerAsync(HttpContext context, Grant grant, IShard shard)
+    public async Task AnswerAsync(HttpContext context, Grant grant, Scope scope, IShard shard)
     {
         Permit permit = grant.Present; // for all lines
         using var share = new BudgetShare(bodies);
@@ -56,7 +57,7 @@ internal sealed class BatchEndpoint(
             return;
         }
 
-        if (DescribeIfNoCommand(grant, permit, body) is { } fault)
+        if (DescribeIfNoCommand(grant, scope, permit, body) is { } fault)
         {
             await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, fault).ConfigureAwait(false);
             return;
@@ -69,7 +70,7 @@ internal sealed class BatchEndpoint(
         bool hasLostRight = false;
         for (ReadOnlyMemory<byte> rest = body; !rest.IsEmpty && !context.RequestAborted.IsCancellationRequested;)
         {
-            List<BatchLine> window = Take(grant, permit, ref rest, ref taken);
+            List<BatchLine> window = Take(grant, scope, permit, ref rest, ref taken);
             if (window.Count == 0) continue;
             using var windowShare = new BudgetShare(answers);
             int shareBytes = window.Exists(line => line.IsRead) ? BodyLimits.AnswerShareBytes : window.Count * SharePerLine;
@@ -142,7 +143,7 @@ internal sealed class BatchEndpoint(
     }
 
     /// <summary>Takes the lines of the next window, which run together.</summary>
-    private List<BatchLine> Take(Grant grant, Permit permit, ref ReadOnlyMemory<byte> rest, ref int taken)
+    private List<BatchLine> Take(Grant grant, Scope scope, Permit permit, ref ReadOnlyMemory<byte> rest, ref int taken)
     {
         var window = new List<BatchLine>();
         int bytes = 0;
@@ -153,8 +154,9 @@ internal sealed class BatchEndpoint(
             rest = end < 0 ? default : rest[(end + 1)..];
             taken++;
             if (IsBlank(line.Span)) continue;
-            window.Add(BatchLine.Parse(grant, permit, line, taken, settings));
-            if (window[^1] is { HasPermit: true } allowed) top.Sample?.CountKey(0, allowed.Key, !allowed.IsRead);
+            window.Add(BatchLine.Parse(grant, scope, permit, line, taken, settings));
+            if (window[^1] is { HasPermit: true } allowed)
+                top.SampleOf(scope)?.CountKey(scope.DatabaseOf(0), allowed.Name, !allowed.IsRead);
             bytes += line.Length;
         }
 
@@ -162,7 +164,7 @@ internal sealed class BatchEndpoint(
     }
 
     /// <summary>Returns the error of the first line if no line is a command. Such a body is no batch, and must fail as a whole.</summary>
-    private string? DescribeIfNoCommand(Grant grant, Permit permit, ReadOnlyMemory<byte> body)
+    private string? DescribeIfNoCommand(Grant grant, Scope scope, Permit permit, ReadOnlyMemory<byte> body)
     {
         (Range Line, int Number)? first = null;
         int number = 0;
@@ -174,7 +176,7 @@ internal sealed class BatchEndpoint(
             first ??= (line, number);
         }
 
-        string cause = BatchLine.Parse(grant, permit, body[first!.Value.Line], first.Value.Number, settings).Failure!.Detail;
+        string cause = BatchLine.Parse(grant, scope, permit, body[first!.Value.Line], first.Value.Number, settings).Failure!.Detail;
         string advice = cause.Contains("--data-binary", StringComparison.Ordinal)
             ? ""
             : ". Send one JSON command per line, as with curl --data-binary @FILE";

@@ -21,12 +21,18 @@ internal sealed class BatchLine : ShardOperation
 
     private readonly OperationText? operation;
 
-    private BatchLine(OperationText? operation, Permit? permit, Problem? problem, string detail)
-        : base(permit!, permit is null ? null : operation!.Encode(), operation?.Key)
+    private BatchLine(OperationText operation, Permit permit, ReadOnlyMemory<byte> key)
+        : base(permit, operation.Encode(key.Span), key) => (this.operation, HasPermit) = (operation, true);
+
+    private BatchLine(OperationText? operation, Problem problem, string detail)
+        : base(null!, null, operation?.Key)
     {
-        (this.operation, HasPermit) = (operation, permit is not null);
-        if (problem is not null) Fail(new Declined(problem, detail));
+        this.operation = operation;
+        Fail(new Declined(problem, detail));
     }
+
+    /// <summary>The key as the client has named it.</summary>
+    public ReadOnlyMemory<byte> Name => operation?.Key;
 
     /// <summary>False for a line that was refused when it came.</summary>
     public bool HasPermit { get; }
@@ -59,11 +65,12 @@ internal sealed class BatchLine : ShardOperation
 
     /// <summary>Parses a line.</summary>
     /// <param name="grant">The rights of the client.</param>
+    /// <param name="scope">The owner of the keys.</param>
     /// <param name="permit">The permit that the client had when the batch came.</param>
     /// <param name="line">The bytes of the line.</param>
     /// <param name="number">The number of the line in the body, from 1.</param>
     /// <param name="settings">The settings of the node.</param>
-    public static BatchLine Parse(Grant grant, Permit permit, ReadOnlyMemory<byte> line, int number, ApiSettings settings)
+    public static BatchLine Parse(Grant grant, Scope scope, Permit permit, ReadOnlyMemory<byte> line, int number, ApiSettings settings)
     {
         try
         {
@@ -77,17 +84,24 @@ internal sealed class BatchLine : ShardOperation
                     : grant.For(operation.Needs, operation.Key) is null ? Refused.OfKeys(grant, operation.Needs)
                     : settings.RefusalOf(grant, RouteCommands.Of(operation.Kind, operation.Ttl.Milliseconds));
                 if (forbidden is null)
-                    return new BatchLine(operation, permit, null, "") { HidesDocuments = DocumentRight.IsMissing(settings, grant) };
+                {
+                    ReadOnlyMemory<byte> key = Databases.KeyOf(scope.DatabaseOf(0), operation.Key);
+                    return new BatchLine(operation, permit, key) { HidesDocuments = DocumentRight.IsMissing(settings, grant) };
+                }
+
                 (wrong, detail, _) = forbidden;
             }
 
-            return new BatchLine(operation, null, wrong, detail);
+            return new BatchLine(operation, wrong!, detail);
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException) // the second: a name has an escape that is no valid text
         {
-            return new BatchLine(null, null, ProblemTable.BodyMalformed, JsonFault.OfLine(line.Span, number));
+            return new BatchLine(null, ProblemTable.BodyMalformed, JsonFault.OfLine(line.Span, number));
         }
     }
+
+    /// <inheritdoc/>
+    protected override Permit? RenewPermit() => Grant.Renew(Permit, Needs, Name.Span);
 
     /// <summary>Writes the result.</summary>
     public void WriteResult(Utf8JsonWriter json)

@@ -43,13 +43,14 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
     {
         HalfClose.EndsRequest(context);
         CancellationToken gone = context.RequestAborted;
-        SlotSpan span = SlotSpan.Of(query.Prefix);
+        SlotSpan span = SlotSpan.Of(query.StoredPrefix);
         var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
         (ScanPosition? cursor, RequestFailure? stop) =
-            await ScanCursor.ExpandAsync(query.From, query.StoredPrefix, isInKeyOrder: false, pages, gone).ConfigureAwait(false);
+            await ScanCursor.ExpandAsync(query.From, query.StoredPrefix, query.Hidden.Length, isInKeyOrder: false, pages, gone)
+                .ConfigureAwait(false);
         if (stop is not null) cursor = query.From!.Value with { After = default }; // only a dry run will see those keys again
         ScanPosition from = ReservedKeys.IsReserved(query.Prefix) ? ScanPosition.End : span.Begin(cursor);
-        var deletion = new PrefixDeletion(permit, work, places, shard, query.Prefix, from, span.Last) { IsDryRun = query.IsDryRun };
+        var deletion = new PrefixDeletion(permit, work, places, shard, query.StoredPrefix, from, span.Last) { IsDryRun = query.IsDryRun };
         for (int steps = 0; steps < ManyLimits.MaxSlices && stop is null && !deletion.IsComplete && !gone.IsCancellationRequested; steps++)
             stop = await deletion.ContinueAsync(gone).ConfigureAwait(false);
 
@@ -58,35 +59,37 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
         if (gone.IsCancellationRequested) return;
         if (stop is not null && !deletion.HasBegun)
         {
-            await RefuseAsync(context, permit, stop, deletion.Position).ConfigureAwait(false);
+            await RefuseAsync(context, permit, stop, query.CursorAt(deletion.Position)).ConfigureAwait(false);
             return;
         }
 
-        ByteWriter body = Write(deletion.Deleted, query.IsDryRun, deletion.IsComplete ? null : deletion.Position, stop);
+        ByteWriter body = Write(deletion.Deleted, query.IsDryRun, deletion.IsComplete ? null : query.CursorAt(deletion.Position), stop);
         await Page.SendAsync(context, Headers.Json, body.WrittenMemory).ConfigureAwait(false);
     }
 
     private void Log(HttpContext context, ManyQuery query, long deleted, bool isExact) => DeletionLog.Write(
-        node.Log, $"DELETE /keys of the prefix {KeyNames.Of(query.Prefix, node.Timer.Keys)}",
+        node.Log,
+        $"DELETE /keys of the prefix {KeyNames.Of(query.Prefix, node.Timer.Keys)}"
+        + (node.Access?.Rules?.Document.FindApplication(query.Scope.Application) is { } owner ? $" in the application {owner.Name}" : ""),
         node.Access is null ? null : ConnectionLogin.UserOf(context), context.Connection.RemoteIpAddress?.ToString() ?? "another node",
         deleted, isExact);
 
-    private Task RefuseAsync(HttpContext context, Permit permit, RequestFailure stop, ScanPosition position) => stop.Refusal switch
+    private Task RefuseAsync(HttpContext context, Permit permit, RequestFailure stop, string cursor) => stop.Refusal switch
     {
         { Code: RefusalCode.NotLeader, LeaderApi: { } leader } => router.SendToLeaderAsync(context, permit, leader, ReadOnlyMemory<byte>.Empty),
         { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost } unknown => ProblemAnswer.SendAsync(context, ProblemOf(unknown), unknown.Detail),
-        _ => ProblemAnswer.SendAsync(context, stop.Declined.Problem, stop.Declined.Detail, stop.Declined.RetryAfter, ScanCursor.Encode(position)),
+        _ => ProblemAnswer.SendAsync(context, stop.Declined.Problem, stop.Declined.Detail, stop.Declined.RetryAfter, cursor),
     };
 
     /// <summary>Returns the problem for an unknown outcome. It is retryable, because a deletion may be repeated without harm.</summary>
     private static Problem ProblemOf(Refusal unknown) => ProblemTable.Of(unknown.Code) with { IsRetryable = true };
 
-    private static ByteWriter Write(long deleted, bool isDryRun, ScanPosition? next, RequestFailure? stop) =>
+    private static ByteWriter Write(long deleted, bool isDryRun, string? cursor, RequestFailure? stop) =>
         JsonText.ObjectLine(JsonText.Options, 256, json =>
         {
             json.WriteNumber("deleted"u8, deleted);
             if (isDryRun) json.WriteBoolean("dry_run"u8, true);
-            if (next is { } position) json.WriteString("cursor"u8, ScanCursor.Encode(position));
+            if (cursor is not null) json.WriteString("cursor"u8, cursor);
             if (stop is not null)
             {
                 Declined declined = stop.Declined;

@@ -43,7 +43,8 @@ internal sealed class ListKeys(
         using var share = new BudgetShare(answers);
         var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
         (ScanPosition? from, RequestFailure? unread) =
-            await ScanCursor.ExpandAsync(query.From, query.StoredPrefix, query.IsInKeyOrder, pages, gone).ConfigureAwait(false);
+            await ScanCursor.ExpandAsync(query.From, query.StoredPrefix, query.Hidden.Length, query.IsInKeyOrder, pages, gone)
+                .ConfigureAwait(false);
         query = query with { From = from };
         Listed listed = unread is not null ? new Listed([], null, unread)
             : query.IsInKeyOrder ? await ReadInKeyOrderAsync(permit, shard, query, share, gone).ConfigureAwait(false)
@@ -56,7 +57,7 @@ internal sealed class ListKeys(
             return;
         }
 
-        ByteWriter body = Write(context, query.Database, listed, watch);
+        ByteWriter body = Write(context, query.Scope.DatabaseOf(query.Database), listed, watch);
         if (Page.HasBody(context, Headers.Json, body.Length))
             await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
     }
@@ -73,10 +74,10 @@ internal sealed class ListKeys(
             if (!await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false)) return new(Overloaded);
             RequestFailure? stop = await pages.ReadAsync(merge, query.StoredPrefix, bounds, gone).ConfigureAwait(false);
             if (stop is null || merge.Keys.Count > 0) // return the keys that were found so far
-                return new(new Listed(merge.Keys, merge.IsComplete ? null : ScanCursor.Encode(merge.Position)));
+                return new(new Listed(merge.Keys, merge.IsComplete ? null : query.CursorAt(merge.Position)));
 
             share.Become(0);
-            return new(new Listed([], ScanCursor.Encode(merge.Position), stop, merge.Position.Slot), stop.IsTransient);
+            return new(new Listed([], query.CursorAt(merge.Position), stop, merge.Position.Slot), stop.IsTransient);
         }, gone);
     }
 
@@ -94,10 +95,10 @@ internal sealed class ListKeys(
             if (!await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false)) return new(Overloaded);
             int slotsLeft = merge.Rest.Slots.Count;
             if (await pages.ReadAsync(merge, gone).ConfigureAwait(false) is not { } stop)
-                return new(new Listed(merge.Keys, merge.Through.IsEmpty ? null : ScanCursor.EncodeInKeyOrder(merge.Through)));
+                return new(new Listed(merge.Keys, merge.Through.IsEmpty ? null : query.CursorAt(new(0, merge.Through))));
 
             share.Become(merge.Bytes);
-            var refused = new Listed([], ScanCursor.EncodeInKeyOrder(after), stop);
+            var refused = new Listed([], query.CursorAt(new(0, after)), stop);
             return new(refused, stop.IsTransient, MadeProgress: merge.Rest.Slots.Count < slotsLeft);
         }, gone);
     }

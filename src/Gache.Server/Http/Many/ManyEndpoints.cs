@@ -9,6 +9,7 @@ using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
+using Gache.Store;
 using Microsoft.Net.Http.Headers;
 
 namespace Gache.Server.Http.Many;
@@ -44,10 +45,10 @@ internal sealed class ManyEndpoints
     }
 
     /// <summary>Answers the request.</summary>
-    public Task AnswerAsync(HttpContext context, Grant grant, IShard? shard, ReadOnlySpan<char> path, ReadOnlySpan<char> query)
+    public Task AnswerAsync(HttpContext context, Grant grant, Scope scope, IShard? shard, ReadOnlySpan<char> path, ReadOnlySpan<char> query)
     {
         if (shard is null) return ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "the node is starting");
-        if (path is "/keys") return AnswerKeysAsync(context, grant, shard, query);
+        if (path is "/keys") return AnswerKeysAsync(context, grant, scope, shard, query);
         if (context.Request.Method != HttpMethods.Post) return RefuseMethod(context, "POST", path.ToString());
         if (!query.IsEmpty)
             return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, $"{path} takes a JSON body and no query parameters");
@@ -60,10 +61,10 @@ internal sealed class ManyEndpoints
         }
 
         if (LeaderToAsk(context, shard) is { } leader) return Redirect.SendAsync(context, leader);
-        return path is "/batch" ? batch.AnswerAsync(context, grant, shard) : transactions.AnswerAsync(context, grant, shard);
+        return path is "/batch" ? batch.AnswerAsync(context, grant, scope, shard) : transactions.AnswerAsync(context, grant, scope, shard);
     }
 
-    private Task AnswerKeysAsync(HttpContext context, Grant grant, IShard shard, ReadOnlySpan<char> rawQuery)
+    private Task AnswerKeysAsync(HttpContext context, Grant grant, Scope scope, IShard shard, ReadOnlySpan<char> rawQuery)
     {
         string method = context.Request.Method;
         bool isDelete = method == HttpMethods.Delete;
@@ -72,7 +73,8 @@ internal sealed class ManyEndpoints
         if (isDelete && HeaderOfOneKey(context.Request.Headers, takesIdempotencyKey: false) is { } header)
             return ProblemAnswer.SendAsync(context, ProblemTable.HeaderUnsupported,
                 $"the header {header} is not supported for a deletion by prefix. Such a deletion is safe to retry without the header");
-        if (ManyQuery.Parse(rawQuery, isDelete, out ManyQuery query, out string detail) is { } wrong) return ProblemAnswer.SendAsync(context, wrong, detail);
+        if (ManyQuery.Parse(rawQuery, scope, isDelete, out ManyQuery query, out string detail) is { } wrong)
+            return ProblemAnswer.SendAsync(context, wrong, detail);
         Rights rights = isDelete ? Rights.Write : Rights.Read;
         if (grant.ForAll(rights, query.Prefix) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
         if (settings.RefusalOf(grant, RouteCommands.OfKeys(isDelete, query.WithValues, query.Database)) is { } forbidden)

@@ -1,5 +1,6 @@
 using Gache.Node.Problems;
 using Gache.Node.Scans;
+using Gache.Primitives;
 using Gache.Server.Http.Parameters;
 using Gache.Store;
 using Gache.Store.Scans;
@@ -20,17 +21,39 @@ internal sealed record ManyQuery(byte[]? Prefix, ScanPosition? From, int Limit, 
     /// <summary>True if the times to live are wanted.</summary>
     public bool WithExpiry { get; init; }
 
-    /// <summary>The database of a listing.</summary>
+    /// <summary>The owner of the keys.</summary>
+    public required Scope Scope { get; init; }
+
+    /// <summary>The number from 0 to 15 of a listing's database.</summary>
     public int Database { get; init; }
 
     /// <summary>The prefix as the store has it: behind that of the database.</summary>
-    public byte[] StoredPrefix => [.. Databases.PrefixOf(Database), .. Prefix ?? []];
+    public byte[] StoredPrefix => [.. Databases.PrefixOf(Scope.DatabaseOf(Database)), .. Prefix ?? []];
+
+    /// <summary>The beginning of each stored key that cursors leave out.</summary>
+    public ReadOnlySpan<byte> Hidden => Scope.IsApplication ? Databases.PrefixOf(Scope.DatabaseOf(Database)) : [];
+
+    /// <summary>Stands for the empty name in a cursor, where no key means the beginning. No client can have this name.</summary>
+    private static ReadOnlySpan<byte> EmptyName => ReservedKeys.Prefix;
+
+    /// <summary>Returns the cursor for a position among the stored keys.</summary>
+    public string CursorAt(ScanPosition position)
+    {
+        ReadOnlyMemory<byte> after = position.After;
+        if (Scope.IsApplication && !after.IsEmpty)
+        {
+            Invariant.Holds(after.Span.StartsWith(Hidden), "a scan has stopped at a key of another database");
+            after = after.Length == Hidden.Length ? EmptyName.ToArray() : after[Hidden.Length..];
+        }
+
+        return IsInKeyOrder ? ScanCursor.EncodeInKeyOrder(after) : ScanCursor.Encode(position with { After = after });
+    }
 
     /// <summary>Reads the query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
-    public static Problem? Parse(ReadOnlySpan<char> raw, bool isDelete, out ManyQuery query, out string detail)
+    public static Problem? Parse(ReadOnlySpan<char> raw, Scope scope, bool isDelete, out ManyQuery query, out string detail)
     {
-        query = new ManyQuery(null, null, QueryParameters.DefaultLimit, false, false);
+        query = new ManyQuery(null, null, QueryParameters.DefaultLimit, false, false) { Scope = scope };
         var parameters = new QueryReader(raw, isDelete ? HttpMethods.Delete : HttpMethods.Get, "/keys", isDelete ? QueryParameters.OfDeletion : QueryParameters.OfScan);
         bool isCursorInKeyOrder = false;
         while (parameters.Read())
@@ -60,6 +83,12 @@ internal sealed record ManyQuery(byte[]? Prefix, ScanPosition? From, int Limit, 
         if (parameters.Wrong is null && isDelete && query.Prefix is null or { Length: 0 })
             parameters.Refuse(ProblemTable.PrefixRequired,
                 "specify the keys to delete with a non-empty ?prefix=. To count the keys without deleting them, add dry-run=true");
+        if (scope.IsApplication && query.From is { After.IsEmpty: false } given)
+        {
+            byte[] stored = [.. query.Hidden, .. given.After.Span.SequenceEqual(EmptyName) ? [] : given.After.Span];
+            query = query with { From = given with { After = stored } };
+        }
+
         detail = parameters.Detail;
         return parameters.Wrong;
     }

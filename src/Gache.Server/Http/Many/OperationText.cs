@@ -107,8 +107,8 @@ internal sealed record OperationText(
         return (new OperationText(kind, key, value, counter, ttl, condition, idempotencyKey), null, "");
     }
 
-    /// <summary>Returns the encoded write; null for a read.</summary>
-    public byte[]? Encode()
+    /// <summary>Returns the encoded write on the stored key that the name stands for; null for a read.</summary>
+    public byte[]? Encode(ReadOnlySpan<byte> storedKey)
     {
         if (Kind == TxnOperationKind.Get) return null;
         CommandKind kind = Kind switch
@@ -127,8 +127,8 @@ internal sealed record OperationText(
             KeepsTtl = Ttl.Keeps,
             IdempotencyKey = IdempotencyKey,
         };
-        var command = new CommandDraft(kind, Key.Length, Value.Length, options);
-        Key.CopyTo(command.Key);
+        var command = new CommandDraft(kind, storedKey.Length, Value.Length, options);
+        storedKey.CopyTo(command.Key);
         Value.CopyTo(command.Value.Span);
         command.Seal();
         return command.Bytes;

@@ -29,7 +29,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         settings.Memory.Part(MemoryBudgets.ReadingTransactions, (long)settings.ReadingTransactions * TxnCommand.MaxAnswerBytes);
 
     /// <summary>Answers the request.</summary>
-    public async Task AnswerAsync(HttpContext context, Grant grant, IShard shard)
+    public async Task AnswerAsync(HttpContext context, Grant grant, Scope scope, IShard shard)
     {
         if (!IdempotencyKeyHeader.TryParse(context.Request.Headers, out ReadOnlyMemory<byte> idempotencyKey))
         {
@@ -39,7 +39,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
 
         using var place = new BudgetShare(reading);
         using var under = new UnderWay();
-        await CarryOutAsync(context, grant, shard, idempotencyKey, place, under).ConfigureAwait(false);
+        await CarryOutAsync(context, grant, scope, shard, idempotencyKey, place, under).ConfigureAwait(false);
 
         // The body and its share are released by now. So a slow reader holds only the answer that it reads.
         object? held = place.Bytes > 0 ? reading : null;
@@ -59,7 +59,8 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         return false;
     }
 
-    private async Task CarryOutAsync(HttpContext context, Grant grant, IShard shard, ReadOnlyMemory<byte> idempotencyKey, BudgetShare place, UnderWay under)
+    private async Task CarryOutAsync(
+        HttpContext context, Grant grant, Scope scope, IShard shard, ReadOnlyMemory<byte> idempotencyKey, BudgetShare place, UnderWay under)
     {
         using var share = new BudgetShare(bodies);
         if (await WholeBody.TakeAsync(context, share, TxnCommand.MaxBytes, ProblemTable.TxnTooLarge, clients).ConfigureAwait(false) is not { } body) return;
@@ -78,6 +79,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         }
 
         DocumentRight.Note(context, settings, grant);
+        txn = txn.In(scope.DatabaseOf(0));
 
         // Check this before the transaction is proposed or forwarded. Only apply knows how long the answer is, and then it cannot be refused any more (P10, P11).
         if (txn.Reads
@@ -133,8 +135,14 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
 
     private static void Count(RequestSample sample, TxnCommand txn, IEnumerable<TxnOperation> executed)
     {
-        foreach (TxnCompare compare in txn.Compare) sample.CountKey(0, compare.Key, isWrite: false);
-        foreach (TxnOperation operation in executed) sample.CountKey(0, operation.Key, operation.Kind != TxnOperationKind.Get);
+        foreach (TxnCompare compare in txn.Compare) CountKey(compare.Key, isWrite: false);
+        foreach (TxnOperation operation in executed) CountKey(operation.Key, operation.Kind != TxnOperationKind.Get);
+
+        void CountKey(ReadOnlyMemory<byte> key, bool isWrite)
+        {
+            (int database, ReadOnlyMemory<byte> name) = Databases.Split(key);
+            if (database != Databases.None) sample.CountKey(database, name, isWrite);
+        }
     }
 
     private async Task ProposeAsync(HttpContext context, Permit permit, IShard shard, TxnCommand txn, int slot, ReadOnlyMemory<byte> body, UnderWay under)
@@ -181,7 +189,8 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         }
 
         under.Done = TxnAnswer.Parse(answer.Body) ?? throw new InvalidOperationException("the answer of a transaction is malformed");
-        if (top.Sample is { } sample) Count(sample, txn, under.Done.Succeeded ? txn.Then : txn.Else);
+        if (top.SampleOf(RequestScope.Of(context)) is { } sample)
+            Count(sample, txn, under.Done.Succeeded ? txn.Then : txn.Else);
         under.IsLarge = answer.Body?.Length > ManyLimits.LargeAnswerBytes;
     }
 

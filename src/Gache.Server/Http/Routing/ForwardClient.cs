@@ -112,7 +112,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         using Activity? span = RequestTracing.Source.StartActivity("forward", ActivityKind.Client);
         span?.SetTag("server.address", peer.ApiAddress);
         string target = Target.OriginForm(RawTarget.Of(context)).ToString();
-        var passed = new ForwardedRequest(hops, request.Method, target, HeadersOf(context, wait), body);
+        var passed = new ForwardedRequest(hops, request.Method, target, HeadersOf(context, wait), body) { Scope = RequestScope.Of(context) };
         (long asked, long began, TimeSpan? left) = (RequestTime.Now, router.Time.GetTimestamp(), wait?.Left);
         Reply reply = await TryAsync(context, permit, peer, passed, repeat).ConfigureAwait(false);
         if (repeat is not null && AttemptOf(reply, repeat, left - wait?.Left) is { WantsRetry: true } failed)
@@ -135,6 +135,14 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         }
 
         (peer, ForwardedAnswer? answer, CallResult result) = reply;
+        if (passed.Scope.IsApplication && answer?.Status == StatusCodes.Status405MethodNotAllowed)
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.MemberTooOld,
+                $"{peer.ApiAddress} runs a version in which applications cannot use this request. "
+                + "Update all nodes, and run gache cluster upgrade").ConfigureAwait(false);
+            return;
+        }
+
         if (isRead && !await permit.HoldsAsync().ConfigureAwait(false))
         {
             await EndedRights.Of(permit).SendAsync(context).ConfigureAwait(false);

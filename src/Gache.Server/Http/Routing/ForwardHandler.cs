@@ -4,6 +4,7 @@ using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Proposals;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
@@ -57,6 +58,7 @@ internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget
         features.Set<IHttpResponseFeature>(reply);
         features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(reply.BodyStream));
         features.Set(new ForwardedHop(request.Hops, ticket));
+        if (request.Scope.IsApplication) features.Set(new RequestScope(request.Scope));
         return features;
     }
 

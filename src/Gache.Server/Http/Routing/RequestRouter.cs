@@ -7,6 +7,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Store.Settings;
@@ -97,9 +98,11 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
     /// <remarks>
     /// A client cannot send a body without length twice (<c>curl -L -T -</c>). A browser that follows a redirect for a page's script no
     /// longer says which page asks (<c>Origin: null</c>), and the next node would refuse it. A forwarded request is forwarded again.
+    /// A node of an earlier version would ignore <see cref="Headers.Application"/>, so only a client that asks for it is sent there.
     /// </remarks>
     public bool MustPassOn(HttpContext context) =>
-        (settings.Routing == RoutingMode.Proxy && !AsksFor(context, NodeHttp.Redirect)) || AsksFor(context, NodeHttp.Proxy)
+        ((settings.Routing == RoutingMode.Proxy || ApplicationGate.IsNamedIn(context)) && !AsksFor(context, NodeHttp.Redirect))
+        || AsksFor(context, NodeHttp.Proxy)
         || ForwardedHop.CountOf(context) > 0 || Redirect.IsStreamed(context.Request) || IsOfPage(context.Request.Headers);
 
     private ValueTask<SlotRoute> AwaitOwnerAsync(int slot, bool isStaleRead, Func<Task>? serveHere) =>

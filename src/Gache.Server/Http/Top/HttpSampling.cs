@@ -16,7 +16,7 @@ internal sealed class HttpSampling
     private readonly ConcurrentDictionary<ClientLabel, bool> open = new();
 
     /// <summary>Counts an answered request on keys. Only the client's last node does so, after all redirects.</summary>
-    public static void Count(RequestSample sample, HttpContext context, long microseconds)
+    public static void Count(RequestSample sample, HttpContext context, Scope scope, long microseconds)
     {
         if (ForwardedHop.CountOf(context) > 0 || context.Features.Get<ClientLabel>() is not { } label) return;
         string user = ConnectionLogin.Of(context).Grant?.Name ?? Passwords.DefaultUser;
@@ -30,13 +30,14 @@ internal sealed class HttpSampling
         if (!isKey && target.Path is not ("/keys" or "/batch" or "/txn")) return;
         string command = $"{method} {(isKey ? "/key" : target.Path)}";
         sample.CountRequest(command, client, RequestLog.WithoutWaits(context, microseconds));
+        sample.CountApplication(scope, runMicroseconds: 0);
         if (IsError(status))
-            sample.CountError(new ErrorLabel(command, $"{status}", ReasonPhrases.GetReasonPhrase(status)), Scope.Ordinary);
+            sample.CountError(new ErrorLabel(command, $"{status}", ReasonPhrases.GetReasonPhrase(status)), scope);
         if (isKey && status is not (StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden)
             && KeyPath.Check(target.Path[Dispatcher.KeyPrefix.Length..], out KeyPath key) is null
             && KeyQuery.Parse(target.Query, method, out KeyQuery query, out _) is null)
         {
-            sample.CountKey(query.Database, key.ToArray(), isWrite: method is not ("GET" or "HEAD"));
+            sample.CountKey(scope.DatabaseOf(query.Database), key.ToArray(), isWrite: method is not ("GET" or "HEAD"));
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class WatchEndpoint(
     ApiSettings settings, RequestRouter router, WatchCounters counters, WatchedValues values, WatchListing listing)
 {
     /// <summary>Sends events until the client leaves, or refuses the watch.</summary>
-    public async Task AnswerAsync(HttpContext context, Grant grant, IShard? shard, Func<NodeWatches>? source, string query)
+    public async Task AnswerAsync(HttpContext context, Grant grant, Scope scope, IShard? shard, Func<NodeWatches>? source, string query)
     {
         HttpRequest request = context.Request;
         if (request.Method != HttpMethods.Get)
@@ -36,13 +36,14 @@ internal sealed class WatchEndpoint(
             return;
         }
 
-        if (WatchQuery.Parse(query, out WatchQuery asked, out string detail) is { } problem)
+        if (WatchQuery.Parse(query, scope, out WatchQuery asked, out string detail) is { } problem)
         {
             await ProblemAnswer.SendAsync(context, problem, detail).ConfigureAwait(false);
             return;
         }
 
-        ReadOnlySpan<byte> keys = asked.Filter.Bytes.Span[Databases.PrefixOf(asked.Database).Length..];
+        int database = scope.DatabaseOf(asked.Database);
+        ReadOnlySpan<byte> keys = asked.Filter.Bytes.Span[Databases.PrefixOf(database).Length..];
         if ((asked.Filter.IsPrefix ? grant.ForAll(Rights.Read, keys) : grant.For(Rights.Read, keys)) is not { } permit)
         {
             await Refused.OfKeys(grant, Rights.Read).SendAsync(context).ConfigureAwait(false);
@@ -102,7 +103,7 @@ internal sealed class WatchEndpoint(
                     context, counters, router.Clients, (key, revision) => values.TakeAsync(shard, key, revision), isHidden,
                     permit.Ended.CanBeCanceled ? permit.HoldsAsync : null)
                 {
-                    WithValues = asked.WithValues, Database = asked.Database, HasMore = () => watcher.HasMore, HasStaleId = startsOver,
+                    WithValues = asked.WithValues, Database = database, HasMore = () => watcher.HasMore, HasStaleId = startsOver,
                     WithItems = asked.WithItems,
                 };
                 InitialValues? initial = startsOver || (asked.IsInitial && last is null)
@@ -158,14 +159,14 @@ internal sealed class WatchEndpoint(
 /// <param name="Filter">The keys to watch.</param>
 /// <param name="From">The id after which to continue; null starts now.</param>
 /// <param name="WithValues">False if events have no values.</param>
-/// <param name="Database">The database. The filter has its prefix.</param>
+/// <param name="Database">The number of the database, from 0 to 15. The filter has its prefix.</param>
 /// <param name="IsInitial">True if a watch that does not resume begins with the current values.</param>
 /// <param name="WithItems">True if hashes and lists are sent as items, and not as packed bytes.</param>
 internal readonly record struct WatchQuery(WatchFilter Filter, string? From, bool WithValues, int Database, bool IsInitial, bool WithItems)
 {
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
-    public static Problem? Parse(ReadOnlySpan<char> raw, out WatchQuery query, out string detail)
+    public static Problem? Parse(ReadOnlySpan<char> raw, Scope scope, out WatchQuery query, out string detail)
     {
         byte[]? key = null;
         byte[]? prefix = null;
@@ -185,7 +186,7 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From, boo
         }
 
         if (parameters.Wrong is null) Check(ref parameters, key, prefix, Databases.MaxNameBytes(database));
-        byte[] stored = [.. Databases.PrefixOf(database), .. key ?? prefix ?? []];
+        byte[] stored = [.. Databases.PrefixOf(scope.DatabaseOf(database)), .. key ?? prefix ?? []];
         query = parameters.Wrong is not null ? default
             : new(key is not null ? WatchFilter.OfKey(stored) : WatchFilter.OfPrefix(stored),
                 from, withValues, database, isInitial, withItems);
