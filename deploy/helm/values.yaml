@@ -44,6 +44,10 @@ tls:
   # True: the common name in a client's certificate is its user.
   certificateUser: false
 
+# A Job adds and updates these applications, and never removes one: see README.md.
+#   - {name: shop, secret: shop-login, memory: 2GiB, evict: "cache:", connections: 500, forbid: [keys], spread: false, suspended: false}
+applications: []
+
 sentinel:
   enabled: false
   name: mymaster

@@ -4,6 +4,7 @@ using Gache.Commands;
 using Gache.Commands.Indexes;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
+using Gache.Node.Applications;
 using Gache.Node.Alarms;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
@@ -71,6 +72,7 @@ internal sealed class RedisHost : IDisposable
         node.Commands.DescribeNode = (args, application) => InfoText.WriteForScript(this, args, application);
         ClientMonitor.Serve(this);
         ScriptCommand.Serve(this);
+        AllNodes.ReplyTo(NodeQuestion.OldPasswords, _ => OldPasswordUse.Encode(Access?.Rules, ClientsOfOldPasswords, Settings.Time));
         EvictionCount.ReplyAt(this);
         RedisSampling.Attach(node.Top, this);
     }
@@ -278,6 +280,11 @@ internal sealed class RedisHost : IDisposable
 
     /// <summary>The number of connections whose command waits for items.</summary>
     public int BlockedClients => Sessions.Count(static one => one.Value.Blocked is not null);
+
+    /// <summary>The connections that have logged in with the older of an application's two passwords.</summary>
+    public IEnumerable<(int Application, System.Net.IPAddress? Address)> ClientsOfOldPasswords => Sessions
+        .Where(static one => one.Value.Login.Password == PasswordLine.OldOfApplication)
+        .Select(static one => (one.Value.Login.Scope.Application, one.Value.Details.Host));
 
     /// <summary>Says that an application is at its <see cref="MaxConnectionsOf"/>.</summary>
     public static string TooManyConnections => "the application has too many connections to this node (gache app set --connections)";

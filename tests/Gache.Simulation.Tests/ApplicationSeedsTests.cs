@@ -14,6 +14,6 @@ public class ApplicationSeedsTests
         WorldOptions options = FlushSeedsTests.Of(layout | Features.Password) with { HasLargeFlushes = false, HasApplications = true };
         PlayedSeeds.Play(options, 2)
             .HaveEach(3, RedisCounts.ApplicationChecks, RedisCounts.QuotaRefusals, RedisCounts.ApplicationFunctions,
-                RedisCounts.PlainApplicationWrites);
+                RedisCounts.PlainApplicationWrites, RedisCounts.Suspensions);
     }
 }

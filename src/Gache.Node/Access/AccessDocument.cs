@@ -46,13 +46,9 @@ internal sealed class AccessDocument
     /// <summary>Stores <see cref="PasswordRules"/> as a user that is off. So it is signed like a user.</summary>
     private const string PasswordEntry = "default (requirepass)"; // no user's name has a space
 
-    /// <summary>Begins the name of an application that 0.8.0 must not log in. That version keeps it as a user without rights.</summary>
-    private const string NewerApplicationEntry = "newer application ";
-
     private const string WrapperId = "rules";
     private const string WrapperPrefix = "level6$";
     private const string ApplicationPrefix = "level10$";
-    private const string NewerApplicationPrefix = "level11$";
 
     private readonly SortedDictionary<int, Application> applications = [];
 
@@ -70,7 +66,7 @@ internal sealed class AccessDocument
     /// </summary>
     public ulong Number { get; }
 
-    /// <summary>The users by their names, in the order of the names.</summary>
+    /// <summary>The users by their names, in the order of the names. Those of applications are among them.</summary>
     public IReadOnlyDictionary<string, AccessUser> Users { get; }
 
     /// <summary>The rules that forbid commands for the passwords of <c>--requirepass</c>; null if those may do everything.</summary>
@@ -84,6 +80,9 @@ internal sealed class AccessDocument
 
     /// <summary>True if a user has ACL rules or passwords. The open user <c>default</c> of a lone node does not count.</summary>
     public bool HasAclUsers => Users.Any(static one => one.Value.UsesAcl && !IsOpenDefault(one));
+
+    /// <summary>True if it has a login that a node of 0.8.0 would serve wrongly. See <see cref="ConcealedEntries"/>.</summary>
+    public bool NeedsLevel11 => Applications.Any(static one => one.NeedsLevel11) || Users.Values.Any(static one => one.Scope.IsApplication);
 
     private bool IsAnyoneAdmin => Users.GetValueOrDefault(Anyone)?.Has(Rights.Admin) is true;
 
@@ -125,7 +124,7 @@ internal sealed class AccessDocument
         bool addsApplication = Applications.Any(one => before.FindApplication(one.Id) is null);
         return Applications.Count > 0 && IsAnyoneAdmin && (addsApplication || !before.IsAnyoneAdmin)
             ? "the user 'anyone' cannot be an administrator in a cluster with applications, because any client could reach their keys"
-            : null;
+            : ApplicationLogins.ConflictOf(this, before);
     }
 
     /// <summary>Returns a document in which one user is replaced, added or removed. The other users stay.</summary>
@@ -144,10 +143,11 @@ internal sealed class AccessDocument
         rules.Text == (PasswordRules ?? AclRules.All).Text ? this : With(Users, Number + 1, rules.AllowsAll ? null : rules);
 
     /// <summary>Returns a document in which one application is replaced or added.</summary>
-    public AccessDocument With(Application application) => With([.. Applications, application], Number + 1);
+    /// <remarks>The users of an application end when its removal begins.</remarks>
+    public AccessDocument With(Application application) => With([.. Applications, application], Number + 1).WithoutOrphans();
 
     /// <summary>Returns a document without an application. Its id stays used.</summary>
-    public AccessDocument WithoutApplication(int id) => With(Applications.Where(one => one.Id != id), Number + 1);
+    public AccessDocument WithoutApplication(int id) => With(Applications.Where(one => one.Id != id), Number + 1).WithoutOrphans();
 
     /// <summary>Returns the application with an id, or null.</summary>
     public Application? FindApplication(int id) => applications.GetValueOrDefault(id);
@@ -223,6 +223,15 @@ internal sealed class AccessDocument
     private AccessDocument With(IEnumerable<Application> all, ulong number) =>
         new(SortedUsers, number, all, LastApplicationId) { PasswordRules = PasswordRules };
 
+    private AccessDocument WithoutOrphans()
+    {
+        if (!Users.Values.Any(IsOrphan)) return this;
+        var users = Users.Where(one => !IsOrphan(one.Value)).ToDictionary();
+        return With(new SortedDictionary<string, AccessUser>(users, StringComparer.Ordinal), Number, PasswordRules);
+
+        bool IsOrphan(AccessUser user) => user.Scope.IsApplication && FindApplication(user.Scope.Application) is not { IsRemoved: false };
+    }
+
     private static bool IsOpenDefault(KeyValuePair<string, AccessUser> user) =>
         user is { Key: Passwords.DefaultUser, Value: { IsOff: false, TakesAnyPassword: true, Rules.AllowsAll: true } };
 
@@ -243,13 +252,16 @@ internal sealed class AccessDocument
             foreach (JsonProperty entry in users.EnumerateObject())
             {
                 AccessUser user = ReadUser(entry.Value);
-                if (Application.IdIn(entry.Name) is { } id) lastId = Math.Max(lastId, id);
-                else if (!entry.Name.StartsWith(NewerApplicationEntry, StringComparison.Ordinal)) read[entry.Name] = Unwrap(user);
+                if (Application.IdIn(entry.Name) is { } id) lastId = Math.Max(lastId, Databases.SerialOf(id));
+                else read[entry.Name] = Unwrap(user);
                 if (!read.ContainsKey(entry.Name) && UnwrapApplication(user) is { } application) applications.Add(application);
             }
 
             read.Remove(PasswordEntry, out AccessUser? ofPassword);
-            return new AccessDocument(read, number, applications, lastId) { PasswordRules = ofPassword?.Rules };
+            lastId = Math.Max(lastId, ConcealedEntries.Reveal(read, applications));
+
+            // A node of 0.8.0 removes an application without its users.
+            return new AccessDocument(read, number, applications, lastId) { PasswordRules = ofPassword?.Rules }.WithoutOrphans();
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
         {
@@ -267,17 +279,12 @@ internal sealed class AccessDocument
     private void WriteUsers(Utf8JsonWriter json)
     {
         json.WriteStartObject();
-        AccessDocument stored = PasswordRules is { } rules ? With(PasswordEntry, UserRules.New.WithRules(rules)) : this;
-        foreach ((string name, AccessUser user) in stored.Users)
+        SortedDictionary<string, AccessUser> stored = ConcealedEntries.Conceal(this);
+        if (PasswordRules is { } rules) stored[PasswordEntry] = UserRules.New.WithRules(rules);
+        foreach ((string name, AccessUser user) in stored)
         {
             json.WritePropertyName(name);
             WriteUser(json, user.UsesAcl ? Wrap(WrapperPrefix, inner => WriteUser(inner, user)) : user);
-        }
-
-        foreach (Application one in Applications.Where(static one => one.NeedsLevel11))
-        {
-            json.WritePropertyName(string.Create(CultureInfo.InvariantCulture, $"{NewerApplicationEntry}{one.Id}"));
-            WriteUser(json, Wrap(NewerApplicationPrefix, one.Write));
         }
 
         IEnumerable<int> ids = Applications.Where(static one => !one.NeedsLevel11).Select(static one => one.Id);
@@ -300,9 +307,8 @@ internal sealed class AccessDocument
     private static Application? UnwrapApplication(AccessUser outer)
     {
         if (outer.Tokens.GetValueOrDefault(WrapperId)?.Hash is not { } text) return null;
-        string prefix = text[..(text.IndexOf('$', StringComparison.Ordinal) + 1)];
-        if (prefix is not (ApplicationPrefix or NewerApplicationPrefix)) return null;
-        using var inner = JsonDocument.Parse(text.AsMemory(prefix.Length));
+        if (!text.StartsWith(ApplicationPrefix, StringComparison.Ordinal)) return null;
+        using var inner = JsonDocument.Parse(text.AsMemory(ApplicationPrefix.Length));
         return Application.Read(inner.RootElement);
     }
 

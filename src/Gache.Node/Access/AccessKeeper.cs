@@ -124,6 +124,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// <summary>True if other nodes can join this one.</summary>
     public bool IsJoinable { get; init; }
 
+    /// <summary>Returns true while some shard lacks <see cref="Store.Commands.FeatureGates.ApplicationLogins"/>.</summary>
+    public Func<bool> IsBelowLevel11 { get; init; } = static () => false;
+
     /// <summary>Orders the changes of different nodes; null if they only repeat after a conflict.</summary>
     public ChangeTurns? Turns { get; init; }
 
@@ -385,7 +388,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     {
         for (int most = int.MaxValue; ;)
         {
-            var batch = new ChangeBatch(present, Waiting().Take(most), keepsDefault: HasOpenDefault);
+            var batch = new ChangeBatch(present, Waiting().Take(most), keepsDefault: HasOpenDefault, IsBelowLevel11());
             if (batch.Count == 0) return null;
 
             // A recovered shard may lack changes that another node still has. That node's copy must not replace these changes.

@@ -59,7 +59,7 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
         {
             (AccessUser? last, AccessUser? next) = (from.Users.GetValueOrDefault(name), to.Users.GetValueOrDefault(name));
             if (ReferenceEquals(last, next)) continue;
-            (string before, string after) = (AccessText.Describe(last), AccessText.Describe(next));
+            (string before, string after) = (AccessText.Describe(last, from), AccessText.Describe(next, to));
             if (before != after) LogChanged(log, by, address, name, before, after);
         }
     }
@@ -68,13 +68,16 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
     public void Changed(Grant grant, string address, Application? from, Application to)
     {
         (string by, string before, string after) = (NameOf(grant), Describe(from), Describe(to));
+        bool hasNewPassword = from is not null && to.PasswordHashes.Except(from.PasswordHashes).Any();
+        if (hasNewPassword && from!.PasswordHashes.Count == to.PasswordHashes.Count) after += ", a new password";
         if (before != after) LogApplication(log, by, address, to.Name, before, after);
 
         static string Describe(Application? one) =>
             one is null ? "none"
             : one.IsRemoved ? "removed"
             : $"memory {one.Options.MaxBytes}, evict {one.Options.Evict?.ToString() ?? "none"}, connections {one.MaxConnections}, "
-                + $"notifications '{Store.KeyEventLetters.Of(one.Options.Events)}', passwords {one.PasswordHashes.Count}";
+                + $"notifications '{Store.KeyEventLetters.Of(one.Options.Events)}', passwords {one.PasswordHashes.Count}"
+                + (one.Forbidden.Count > 0 ? $", forbid {string.Join(',', one.Forbidden)}" : "") + (one.IsSuspended ? ", suspended" : "");
     }
 
     /// <summary>Counts a refusal with the status 401 or 403.</summary>

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Store;
 
 namespace Gache.Node.Access;
 
@@ -26,6 +27,9 @@ internal sealed class AccessRules
     /// <summary>Only random tokens. A password here would log in without a name, and without the limit on guessing.</summary>
     private readonly Dictionary<string, Grant> byHash = [];
 
+    /// <summary>The hashes of the passwords and tokens that do not log in only because their application is suspended.</summary>
+    private readonly HashSet<string> suspended = [];
+
     private AccessRules(AccessDocument document, Grant anyone) => (Document, Anyone) = (document, anyone);
 
     /// <summary>The document.</summary>
@@ -33,6 +37,9 @@ internal sealed class AccessRules
 
     /// <summary>The rights of clients without a login.</summary>
     public Grant Anyone { get; }
+
+    /// <summary>The logins that are the older of an application's two passwords.</summary>
+    public IEnumerable<Grant> OldPasswords => byHash.Values.Where(static grant => grant.OldPassword is not null);
 
     /// <summary>
     /// Returns the rules of a document. Grants stay valid as long as their tokens, and have the rights of the document from now on.
@@ -44,31 +51,42 @@ internal sealed class AccessRules
     public static AccessRules After(AccessRules? before, AccessDocument document, DateTimeOffset now, AccessKeeper? keeper = null)
     {
         AccessUser anyone = document.Users.GetValueOrDefault(AccessDocument.Anyone) ?? AccessUser.Nobody;
-        var rules = new AccessRules(document, Next(before?.Anyone, AccessDocument.Anyone, "", anyone, null, keeper));
+        var rules = new AccessRules(document, Next(before?.Anyone, AccessDocument.Anyone, "", anyone, Scope.Ordinary, null, keeper));
         foreach ((string name, AccessUser user) in document.Users)
         {
+            Application? owner = document.FindApplication(user.Scope.Application);
+            if (owner is { IsSuspended: true })
+            {
+                rules.suspended.UnionWith(user.Tokens.Values.Where(static one => !one.IsPassword).Select(static one => one.Hash));
+                continue;
+            }
+
+            AccessUser rights = owner is null ? user : ApplicationLogins.RightsOf(owner, user);
+
             // All connections lose a user that is turned off. Only the connection that did it may take the new grant.
             if (user.IsOff && before?.Document.Users.GetValueOrDefault(name) is { IsOff: false }) before.Find(name, UserToken)?.End();
-            Add(name, UserToken, $"{user.Generation}", user, ends: null);
+            Add(name, UserToken, $"{user.Generation}", rights, user.Scope, ends: null);
             if (user.IsOff) continue;
             bool isEverybody = name == AccessDocument.Anyone || (name == Passwords.DefaultUser && user.TakesAnyPassword);
-            if (!isEverybody) Add(name, Certificate, "", user, ends: null);
-            if (user.TakesAnyPassword) Add(name, Passwords.NoPassword, "", user, ends: null);
+            if (!isEverybody && owner is null) Add(name, Certificate, "", rights, user.Scope, ends: null);
+            if (user.TakesAnyPassword) Add(name, Passwords.NoPassword, "", rights, user.Scope, ends: null);
             foreach ((string id, AccessToken token) in user.Tokens)
             {
-                Grant grant = Add(name, id, token.Hash, user, token.Ends);
+                Grant grant = Add(name, id, token.Hash, rights, user.Scope, token.Ends);
                 if (!token.IsPassword) rules.byHash[token.Hash] = grant;
             }
         }
 
-        foreach (Application application in document.Applications)
+        foreach (Application application in document.Applications.Where(static one => !one.IsRemoved))
         {
-            foreach (string hash in application.IsRemoved ? [] : application.PasswordHashes.Append(Borrowed))
+            if (application.IsSuspended) rules.suspended.UnionWith(application.PasswordHashes);
+            foreach (string hash in (application.IsSuspended ? [] : application.PasswordHashes).Append(Borrowed))
             {
                 (string, string) login = (Application.EntryOf(application.Id), hash);
-                Grant grant = before?.logins.GetValueOrDefault(login).Grant is { HasEnded: false } known
-                    ? known
-                    : new Grant(application.Name, Password, Application.Rights, ends: null, keeper) { Application = application.Id };
+                AccessUser rights = hash == Borrowed ? Application.Rights : ApplicationLogins.RightsOf(application, user: null);
+                Grant? known = before?.logins.GetValueOrDefault(login).Grant;
+                Grant grant = Next(known, application.Name, Password, rights, Scope.Of(application.Id), ends: null, keeper);
+                grant.OldPassword = application.PasswordHashes is [var old, _] && old == hash ? grant.OldPassword ?? new() : null;
                 rules.logins[login] = (hash, grant);
                 if (hash != Borrowed) rules.byHash[grant.PasswordHash = hash] = grant;
             }
@@ -86,10 +104,10 @@ internal sealed class AccessRules
         rules.EndTokens(now);
         return rules;
 
-        Grant Add(string name, string id, string proof, AccessUser user, DateTimeOffset? ends)
+        Grant Add(string name, string id, string proof, AccessUser user, Scope scope, DateTimeOffset? ends)
         {
             (string Proof, Grant Grant)? old = before?.logins.GetValueOrDefault((name, id));
-            Grant grant = Next(old?.Proof == proof ? old.Value.Grant : null, name, id, user, ends, keeper);
+            Grant grant = Next(old?.Proof == proof ? old.Value.Grant : null, name, id, user, scope, ends, keeper);
             rules.logins[(name, id)] = (proof, grant);
             return grant;
         }
@@ -98,6 +116,9 @@ internal sealed class AccessRules
     /// <summary>Returns the rights of the owner of a token; null if there is no such token, or if it has ended.</summary>
     public Grant? Find(ReadOnlySpan<char> token) =>
         byHash.Count > 0 && byHash.GetValueOrDefault(HashOf(token)) is { HasEnded: false } grant ? grant : null;
+
+    /// <summary>Returns true if a token or an application's password would log in, but its application is suspended.</summary>
+    public bool IsSuspended(ReadOnlySpan<char> secret) => suspended.Count > 0 && suspended.Contains(HashOf(secret));
 
     /// <summary>Returns the rights of a user that another node names; null if the token or the user is gone.</summary>
     public Grant? Find(ForwardedLogin login) => login.Token.Length == 0
@@ -142,9 +163,12 @@ internal sealed class AccessRules
 
     private Grant? Find(string name, string id) => logins.GetValueOrDefault((name, id)).Grant is { HasEnded: false } grant ? grant : null;
 
-    private static Grant Next(Grant? old, string name, string token, AccessUser user, DateTimeOffset? ends, AccessKeeper? keeper)
+    private static Grant Next(
+        Grant? old, string name, string token, AccessUser user, Scope scope, DateTimeOffset? ends, AccessKeeper? keeper)
     {
-        if (old is null || old.HasEnded || old.Ends != ends) return new Grant(name, token, user, ends, keeper);
+        if (old is null || old.HasEnded || old.Ends != ends || old.Scope != scope)
+            return new Grant(name, token, user, ends, keeper) { Application = scope.Application };
+
         if (!Planted.Is(PlantedFault.LoginKeepsOldRules)) old.Change(user);
         return old;
     }

@@ -30,9 +30,10 @@ internal static class AccessText
     }
 
     /// <summary>Describes a user for the log: its rights, and the ids of its tokens and passwords.</summary>
-    public static string Describe(AccessUser? user) => user is null ? "no user" : string.Join(' ',
+    public static string Describe(AccessUser? user, AccessDocument document) => user is null ? "no user" : string.Join(' ',
     [
         .. UserRules.FlagsOf(user),
+        .. document.FindApplication(user.Scope.Application) is { } owner ? [$"--app {owner.Name}"] : (string[])[],
         .. user.Read.Select(static prefix => $"--read '{Encoding.UTF8.GetString(prefix)}'"),
         .. user.Write.Select(static prefix => $"--write '{Encoding.UTF8.GetString(prefix)}'"),
         .. user.Rules is { } rules ? [rules.Text] : Roles.Where(one => user.Roles.HasFlag(one.Role)).Select(static one => $"--{one.Name}"),
@@ -40,10 +41,12 @@ internal static class AccessText
     ]).ReplaceLineEndings(" ");
 
     /// <summary>Writes a user as clients see it: with the ids of its tokens, and without their hashes.</summary>
-    public static void WriteUser(Utf8JsonWriter json, string name, AccessUser user)
+    public static void WriteUser(Utf8JsonWriter json, string name, AccessDocument document)
     {
+        AccessUser user = document.Users[name];
         json.WriteStartObject();
         json.WriteString("name"u8, name);
+        if (document.FindApplication(user.Scope.Application) is { } owner) json.WriteString("app"u8, owner.Name);
         WriteRights(json, user);
         json.WriteStartArray("tokens"u8);
         foreach ((string id, AccessToken token) in user.Tokens)
@@ -77,6 +80,10 @@ internal static class AccessText
     public static (AccessUser? User, string Wrong) ReadRights(ReadOnlyMemory<byte> body) =>
         JsonText.Read(body, otherwise: (null, $"the body is not JSON; it must be {Form}"), ParseRights);
 
+    /// <summary>Returns the application that such a body names; null for none.</summary>
+    public static string? ReadApplication(ReadOnlyMemory<byte> body) =>
+        JsonText.Read(body, otherwise: null, static root => root.TryGetProperty("app"u8, out JsonElement name) ? name.GetString() : null);
+
     private static (AccessUser? User, string Wrong) ParseRights(JsonElement root)
     {
         if (root.ValueKind != JsonValueKind.Object) return (null, $"the body must be {Form}");
@@ -98,11 +105,14 @@ internal static class AccessText
             {
                 if (field.Value.GetBoolean()) user = user with { Roles = user.Roles | role.Role };
             }
-            else
+            else if (field is not { Name: "app", Value.ValueKind: JsonValueKind.String })
             {
                 return (null, $"the body must be {Form}");
             }
         }
+
+        if (seen.Contains("app") && user.Roles != Rights.None)
+            return (null, "the user of an application cannot have a role in the cluster: leave out observe, operate and admin");
 
         return (user, "");
     }

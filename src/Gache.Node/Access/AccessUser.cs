@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Commands.Acl;
+using Gache.Store;
 using static Gache.Commands.KeyRights;
 
 namespace Gache.Node.Access;
@@ -19,7 +20,11 @@ internal sealed record AccessUser
     /// <summary>
     /// The rights that do not depend on keys: <see cref="Rights.Observe"/>, <see cref="Rights.Operate"/>, <see cref="Rights.Admin"/>.
     /// </summary>
-    public Rights Roles { get; init; }
+    /// <remarks>The user of an application has none, whatever its rules allow (P13).</remarks>
+    public Rights Roles { get => Scope.IsApplication ? Rights.None : field; init; }
+
+    /// <summary>The application that the user belongs to, or the ordinary users. Prefixes and rules speak of the names in it.</summary>
+    public Scope Scope { get; init; }
 
     /// <summary>The tokens by their ids.</summary>
     public IReadOnlyDictionary<string, AccessToken> Tokens { get; init; } = new Dictionary<string, AccessToken>();

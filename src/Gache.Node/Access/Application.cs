@@ -20,7 +20,7 @@ internal sealed record Application(ApplicationOptions Options)
     private const int MaxNameLength = 64;
     private const string EntryPrefix = "application ";
 
-    /// <summary>The rights of every application. They count only within its own databases and channels.</summary>
+    /// <summary>The rights of an application without forbidden commands. They count only within its own databases and channels.</summary>
     public static AccessUser Rights { get; } = new() { Read = [[]], Write = [[]] };
 
     /// <summary>The id. No later application gets it again, so none finds the keys of an earlier one.</summary>
@@ -38,11 +38,17 @@ internal sealed record Application(ApplicationOptions Options)
     /// <summary>True from the beginning of its removal until all its keys are deleted. It has no password then.</summary>
     public bool IsRemoved { get; init; }
 
+    /// <summary>True while its passwords and its users cannot log in. Administrators can still act as the application.</summary>
+    public bool IsSuspended { get; init; }
+
+    /// <summary>The commands, subcommands and categories that none of its logins may run, as ACL rules name them.</summary>
+    public IReadOnlyList<string> Forbidden { get; init; } = [];
+
     /// <summary>The slot of all its keys; null if they are spread.</summary>
     public int? Slot => Databases.SlotOfApplication(Id);
 
     /// <summary>True if a node of 0.8.0 would serve it wrongly, and so must find no login for it.</summary>
-    public bool NeedsLevel11 => Slot is not null;
+    public bool NeedsLevel11 => Slot is not null || IsSuspended || Forbidden.Count > 0;
 
     /// <summary>Returns true if an application may have this name. It needs no escapes in a URL.</summary>
     public static bool IsName(string name) =>
@@ -63,6 +69,8 @@ internal sealed record Application(ApplicationOptions Options)
             PasswordHashes = [.. json.GetProperty("sha256"u8).EnumerateArray().Select(static hash => hash.GetString() ?? "")],
             MaxConnections = json.TryGetProperty("connections"u8, out JsonElement most) ? most.GetInt32() : 0,
             IsRemoved = json.TryGetProperty("removed"u8, out _),
+            IsSuspended = json.TryGetProperty("suspended"u8, out _),
+            Forbidden = json.TryGetProperty("forbidden"u8, out JsonElement names) ? (names.GetString() ?? "").Split(' ') : [],
         };
 
     /// <summary>Writes the stored form.</summary>
@@ -75,6 +83,8 @@ internal sealed record Application(ApplicationOptions Options)
         json.WriteEndArray();
         if (MaxConnections > 0) json.WriteNumber("connections"u8, MaxConnections);
         if (IsRemoved) json.WriteBoolean("removed"u8, true);
+        if (IsSuspended) json.WriteBoolean("suspended"u8, true);
+        if (Forbidden.Count > 0) json.WriteString("forbidden"u8, string.Join(' ', Forbidden));
         json.WriteEndObject();
     }
 }

@@ -95,6 +95,8 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
             if (owner.Application != 0) return name == Passwords.DefaultUser ? LoginResult.Of(owner) : LoginResult.Wrong;
         }
 
+        if (rules?.IsSuspended(secret) is true) return LoginResult.Wrong with { Why = Refused.Suspended };
+
         // The open default user of a lone node must not outlast the day on which that node gets a password or a key.
         bool mayLackPassword = user != Passwords.DefaultUser || keeper.HasOpenDefault;
         if (mayLackPassword && rules?.FindWithoutPassword(user) is { } open) return WithUser(LoginResult.Of(open), rules);
@@ -122,7 +124,25 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
 
     /// <summary>Returns false if <c>--requirepass</c> alone decides about a login.</summary>
     public bool NeedsUsers(string? name, string secret) => keeper.HasKey || required is null || name is not (null or Passwords.DefaultUser)
-        || secret.StartsWith(AccessToken.Prefix, StringComparison.Ordinal);
+        || secret.StartsWith(AccessToken.Prefix, StringComparison.Ordinal)
+        || (secret.Length >= ApplicationLogins.MinPasswordLength && required.Find(DigestOf(secret)) is null);
+
+    /// <summary>Counts a login or an HTTP request, if it has a password that is about to be replaced.</summary>
+    public void CountUse(Grant grant, IPAddress? address)
+    {
+        Required?.CountUse(grant);
+        grant.OldPassword?.Add(address, time.GetTimestamp());
+    }
+
+    /// <summary>Returns true if this node has a password, or a user has it as a slow hash. The document shows all other ones.</summary>
+    public async Task<bool> IsHiddenPasswordAsync(string password)
+    {
+        if (required?.Find(DigestOf(password)) is not null) return true;
+        foreach (AccessToken token in keeper.Rules?.Document.Users.Values.SelectMany(static user => user.Tokens.Values) ?? [])
+            if (PasswordHash.Is(token.Hash) && await PasswordHash.MatchesAsync(password, token.Hash).ConfigureAwait(false)) return true;
+
+        return false;
+    }
 
     /// <summary>Names the user of a failed login for logs. An unknown name is not shown, because it may be a misplaced password.</summary>
     public string NameInLog(string? name) => name is null or Passwords.DefaultUser ? Passwords.DefaultUser
@@ -183,6 +203,9 @@ internal sealed record LoginResult(LoginOutcome Outcome, Grant? Grant = null)
 
     /// <summary>The rights of a Redis connection, if it outlives this password as it does in Redis; else null.</summary>
     public Grant? OfConnection { get; init; }
+
+    /// <summary>Why a right secret is refused; null for a wrong one.</summary>
+    public Declined? Why { get; init; }
 
     /// <summary>Returns the result of an accepted login.</summary>
     public static LoginResult Of(Grant grant) => new(LoginOutcome.Accepted, grant);

@@ -25,13 +25,16 @@ internal sealed class ChangeBatch
     /// <param name="stored">The stored document.</param>
     /// <param name="line">The waiting changes, in their order.</param>
     /// <param name="keepsDefault">True if the user <c>default</c> must not be removed.</param>
-    public ChangeBatch(AccessDocument stored, IEnumerable<PendingChange> line, bool keepsDefault)
+    /// <param name="isBelowLevel11">True if a shard may still go back to 0.8.0.</param>
+    public ChangeBatch(AccessDocument stored, IEnumerable<PendingChange> line, bool keepsDefault, bool isBelowLevel11)
     {
         Document = stored;
         foreach (PendingChange change in line.TakeWhile(one => !MayHaveLostRight(one, stored)))
         {
             (AccessDocument? next, Declined? why) = change.Make(Document);
-            if (next is not null && FaultOf(next, keepsDefault) is { } fault) (next, why) = (null, new(ProblemTable.BodyMalformed, fault));
+            if (next is not null && FaultOf(next, keepsDefault, isBelowLevel11) is { } fault)
+                (next, why) = (null, new(ProblemTable.BodyMalformed, fault));
+
             if (next is not null) accepted.Add(change);
             else if (accepted.Count > 0) unchanged.Add((change, why));
             else change.Outcome.SetResult((0, why));
@@ -72,8 +75,14 @@ internal sealed class ChangeBatch
         bool HasChanged(string name) => !ReferenceEquals(Document.Users.GetValueOrDefault(name), stored.Users.GetValueOrDefault(name));
     }
 
-    private string? FaultOf(AccessDocument next, bool keepsDefault)
+    private string? FaultOf(AccessDocument next, bool keepsDefault, bool isBelowLevel11)
     {
+        if (isBelowLevel11 && next.NeedsLevel11 && !Document.NeedsLevel11)
+        {
+            return "the users of an application, its suspension and its forbidden commands need a newer feature level. "
+                + "Upgrade all nodes, and then run gache cluster upgrade";
+        }
+
         bool removesDefault = Document.Users.ContainsKey(Passwords.DefaultUser) && !next.Users.ContainsKey(Passwords.DefaultUser);
         return next.ConflictSince(Document) ?? (keepsDefault && removesDefault ? DefaultUser.NotRemovable : null);
     }

@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Commands.Acl;
+using Gache.Node.Applications;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 using Gache.Store;
@@ -79,6 +80,12 @@ internal sealed class Grant
     /// <summary>The owner of the keys and channels that the login reaches.</summary>
     public Scope Scope => Scope.Of(Application);
 
+    /// <summary>The administrator who acts as the application; null for any other login.</summary>
+    public Grant? Borrower { get; private init; }
+
+    /// <summary>Collects the clients of this login while it is the older of an application's two passwords; else null.</summary>
+    public OldPasswordUse? OldPassword { get; set; }
+
     /// <summary>True if the client has no login.</summary>
     public bool IsAnonymous => Name == AccessDocument.Anyone;
 
@@ -132,8 +139,12 @@ internal sealed class Grant
     }
 
     /// <summary>Returns a permit for a Redis command that needs roles, else null. Call it only while that command runs.</summary>
-    /// <remarks>A user with ACL rules needs no role, because its rules have allowed the command before it began.</remarks>
-    public Permit? ForCommand(Rights roles) => present is { User.Rules: not null } permit && !hasEnded ? permit : For(roles);
+    /// <remarks>
+    /// An ordinary user with ACL rules needs no role, because its rules have allowed the command before it began.
+    /// Inside an application, rules only take away.
+    /// </remarks>
+    public Permit? ForCommand(Rights roles) =>
+        present is { User.Rules: not null } permit && !hasEnded && !Scope.IsApplication ? permit : For(roles);
 
     /// <summary>Returns the first of these commands that the user's ACL rules forbid; null if there is none.</summary>
     /// <remarks>Call it after you have the permit, which ends if the rules shrink.</remarks>
@@ -151,8 +162,8 @@ internal sealed class Grant
         ? !hasEnded && rules.AllowsChannel(channel) && !ReservedKeys.IsReserved(channel)
         : For(Rights.Read, channel) is not null;
 
-    /// <summary>Returns a grant with the present rights of this one. Nobody but the caller changes or ends it.</summary>
-    public Grant Copy() => new(Name, Token, User, Ends, keeper) { Application = Application };
+    /// <summary>Returns the present rights of this application for an administrator. Only the caller changes or ends them.</summary>
+    public Grant Copy(Grant borrower) => new(Name, Token, User, Ends, keeper) { Application = Application, Borrower = borrower };
 
     /// <summary>Replaces the user's rights. If they do not include all that the user had, the permits end.</summary>
     public void Change(AccessUser next)

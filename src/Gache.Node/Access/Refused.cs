@@ -15,6 +15,10 @@ internal static class Refused
         ProblemTable.LoginUnknown,
         $"{WrongPair.Detail} The password of --requirepass belongs to the user 'default'");
 
+    /// <summary>Says that a right password does not log in at present.</summary>
+    public static readonly Declined Suspended = new(
+        ProblemTable.LoginUnknown, "the application is suspended. An administrator can resume it with gache app set NAME --resume");
+
     /// <summary>Asks for a login, at a node that has a password and no users.</summary>
     public static readonly Declined NoPassword = new(
         ProblemTable.LoginRequired, "this request needs the password of the node's --requirepass, as with curl -u default");
@@ -49,15 +53,9 @@ internal static class Refused
     });
 
     /// <summary>Returns the answer to a client that lacks a role.</summary>
-    public static Declined OfRole(Grant grant, Rights role) => Of(grant, role switch
-    {
-        Rights.Read | Rights.Observe when grant.User.Rules is not null => "may not copy all keys: it needs %R~* and +sync",
-        _ when grant.User.Rules is not null => "may not do this: it needs the rules +@all ~* &* without exclusions",
-        Rights.Observe => "may not view the cluster: it needs --observe",
-        Rights.Operate => "may not change the cluster: it needs --operate",
-        Rights.Read | Rights.Observe => "may not copy all keys: it needs --read '' and --observe",
-        _ => "is not an administrator: it needs --admin",
-    });
+    public static Declined OfRole(Grant grant, Rights role) => grant is { Scope.IsApplication: true, User.Rules: not null, HasEnded: false }
+        ? new(ProblemTable.Forbidden, $"the user '{grant.Name}' may not do this: it needs a role, or all keys of its application")
+        : Of(grant, WhatIsMissing(grant, role));
 
     /// <summary>Returns the answer to a client whose ACL rules forbid one of the commands that a request counts as; else null.</summary>
     public static Declined? OfCommands(Grant grant, ReadOnlySpan<AclCommand> commands) => grant.FindForbidden(commands) is { } command
@@ -76,8 +74,19 @@ internal static class Refused
         return both;
     }
 
+    private static string WhatIsMissing(Grant grant, Rights role) => role switch
+    {
+        Rights.Read | Rights.Observe when grant.User.Rules is not null => "may not copy all keys: it needs %R~* and +sync",
+        _ when grant.User.Rules is not null => "may not do this: it needs the rules +@all ~* &* without exclusions",
+        Rights.Observe => "may not view the cluster: it needs --observe",
+        Rights.Operate => "may not change the cluster: it needs --operate",
+        Rights.Read | Rights.Observe => "may not copy all keys: it needs --read '' and --observe",
+        _ => "is not an administrator: it needs --admin",
+    };
+
     private static Declined Of(Grant grant, string words) => grant.HasEnded ? EndedRights.OfLogin
         : grant.IsAnonymous ? Required
         : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}. An administrator can grant this with "
-            + (grant.User.Rules is null ? "gache access add" : "ACL SETUSER"));
+            + (grant.User.Rules is null ? "gache access add" : "ACL SETUSER")
+            + (grant is { Scope.IsApplication: true, User.Rules: not null } ? ", unless gache app set --forbid has forbidden it" : ""));
 }

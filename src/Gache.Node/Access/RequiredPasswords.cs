@@ -18,6 +18,9 @@ internal enum PasswordLine
 
     /// <summary>The file does not have it any more.</summary>
     Removed,
+
+    /// <summary>It is not in the file, but is the older of an application's two passwords.</summary>
+    OldOfApplication,
 }
 
 /// <summary>The passwords of <c>--requirepass</c>, which may change while the node runs. Any thread may read them.</summary>

@@ -16,6 +16,9 @@ internal static class UserRules
     private const string WithoutRole =
         "+@all -@dangerous -cluster -function -dbsize -script|flush -script|kill +info +keys +restore +role +sort +sort_ro";
 
+    /// <summary>The further commands for such a user of an application. Each checks the user's keys itself, or shows none.</summary>
+    private const string InApplication = "+cluster +config|get +dbsize +flushall +flushdb +ft._list +ft.dropindex";
+
     /// <summary>The user that <c>ACL SETUSER</c> starts from.</summary>
     public static readonly AccessUser New = AccessUser.Nobody.WithRules(AclRules.None) with { IsOff = true };
 
@@ -42,7 +45,7 @@ internal static class UserRules
         for (int i = 0; i < rules.Count; i++)
         {
             (AccessUser? next, string? fault) = rules[i].Equals("reset", StringComparison.OrdinalIgnoreCase)
-                ? ((newUser ?? New) with { Generation = user.Generation }, null)
+                ? ((newUser ?? New) with { Generation = user.Generation, Scope = user.Scope }, null)
                 : Apply(user, rules[i], before, now);
             if (next is null) return (null, $"Error in ACL SETUSER modifier '{Shown(rules[i], i)}': {fault}");
             user = next;
@@ -80,13 +83,15 @@ internal static class UserRules
     public static AclRules RulesOf(AccessUser user)
     {
         if (user.Rules is not null || user.Has(Rights.Admin)) return user.Rules ?? AclRules.All;
-        AclRules rules = AclRules.Read(WithoutRole);
+        AclRules rules = AclRules.Read(user.Scope.IsApplication ? $"{WithoutRole} {InApplication}" : WithoutRole);
+        bool onlyReceives = user is { Scope.IsApplication: true, Write: [] };
+        if (onlyReceives) rules = AclRules.Read($"{rules.Text} -publish -spublish");
         foreach (byte[] prefix in user.Read.Concat(user.Write))
         {
             (bool reads, bool writes) = (KeyRights.Covers(user.Read, prefix), KeyRights.Covers(user.Write, prefix));
             string pattern = NamePattern.TextOfPrefix(prefix);
             rules = rules.With($"%{(reads ? "R" : "")}{(writes ? "W" : "")}~{pattern}").Next ?? rules; // no pattern has a blank
-            if (reads && writes) rules = rules.With($"&{pattern}").Next ?? rules;
+            if (reads && (writes || onlyReceives)) rules = rules.With($"&{pattern}").Next ?? rules;
         }
 
         return rules;

@@ -54,19 +54,22 @@ internal sealed class ApplicationChanges(
         bool hasRemoved = removing.Length > 0 || document.Applications.Count < document.LastApplicationId;
         int[] removed = namesRemoved && hasRemoved ? [document.LastApplicationId, .. removing] : [];
         IEnumerable<ApplicationOptions> all = document.Applications.Select(static one => one.Options);
+        ulong version = document.Number + (namesRemoved ? ApplicationTable.FirstVersionOfLevel11 : 0);
 
         // An earlier version may have left no space for the removed ids.
-        return ApplicationTable.SettingOf(all, document.Number, removed) ?? ApplicationTable.SettingOf(all, document.Number);
+        return ApplicationTable.SettingOf(all, version, removed) ?? ApplicationTable.SettingOf(all, version);
     }
 
-    /// <summary>Adds an application. If one with this name has a password, it changes nothing, and refuses other options.</summary>
+    /// <summary>Adds an application, or gives the options to the one with this name.</summary>
     /// <param name="caller">The client.</param>
     /// <param name="name">The name.</param>
     /// <param name="password">The password, if the application has none yet.</param>
     /// <param name="configure">Sets the options.</param>
     /// <param name="spreads">True to spread its keys over the slots, and false for one slot. Null takes one slot if all shards can.</param>
+    /// <param name="onlyAdds">True to refuse other options for an application that has a password.</param>
     public async Task<ChangedApplication> AddAsync(
-        Operator caller, string name, string password, Func<Application, Application> configure, bool? spreads = null)
+        Operator caller, string name, string password, Func<Application, Application> configure, bool? spreads = null,
+        bool onlyAdds = false)
     {
         if (WhyNoneCanBeAdded() is { } obstacle) return new(null, obstacle);
 
@@ -96,12 +99,13 @@ internal sealed class ApplicationChanges(
             if (id is null) return Refuse($"this cluster has used all {Databases.MaxSerial} ids of applications");
 
             Application next = configure(present ?? new Application(new(id.Value, name)));
-            if (present is not { PasswordHashes.Count: > 0 })
-                return new(next with { PasswordHashes = [AccessRules.HashOf(password)] }, null);
-
-            return next.Options.ToString() == present.Options.ToString() && next.MaxConnections == present.MaxConnections
-                ? new(present, null)
-                : Refuse($"'{name}' exists with other options, and nothing was changed. To change them, use gache app set {name}");
+            if (next.PasswordHashes is []) next = next with { PasswordHashes = [AccessRules.HashOf(password)] };
+            return !onlyAdds || present is not { PasswordHashes.Count: > 0 } || AreEqual(next, present)
+                ? new(next, null)
+                : new(null, new Declined(
+                    ProblemTable.PreconditionFailed,
+                    $"'{name}' exists with other options or another password, and nothing was changed. "
+                    + $"To change them, add --update, or use gache app set {name}"));
         }
 
         bool IsNamesake(Application other) => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase);
@@ -159,6 +163,9 @@ internal sealed class ApplicationChanges(
         int[] removed = [document.LastApplicationId, .. document.Applications.Select(static one => one.Id)];
         return ApplicationTable.SettingOf(document.Applications.Select(static one => one.Options), version: 0, removed) is not null;
     }
+
+    private static bool AreEqual(Application one, Application other) =>
+        AccessText.Write(one.Write).Span.SequenceEqual(AccessText.Write(other.Write).Span);
 
     private static ChangedApplication Refuse(string why) => new(null, new Declined(ProblemTable.BodyMalformed, why));
 

@@ -120,6 +120,9 @@ internal enum NodeQuestion : byte
     /// <summary>Returns the hits, misses, evictions, expiries and bytes of each application at the node.</summary>
     ApplicationTraffic = 105,
 
+    /// <summary>Returns the clients that use the older of an application's two passwords.</summary>
+    OldPasswords = 106,
+
     /// <summary>Returns how many keys of one application, or how many ordinary keys, the node has evicted.</summary>
     CountEvictions = 112,
 }

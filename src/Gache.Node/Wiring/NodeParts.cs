@@ -87,6 +87,7 @@ internal class NodeParts
             HasPassword = settings.Passwords is not null,
             IsJoinable = settings.IsJoinable,
             IsDormant = !settings.HasLogins,
+            IsBelowLevel11 = () => Router.LowestFeatureLevel(Shard) < FeatureGates.ApplicationLogins,
             Turns = new ChangeTurns(Router, AllNodes, accessKey),
         };
         keeper.Changed += () => settings.RequiredPasswords?.Restrict(keeper.Rules?.Document.PasswordRules);
@@ -219,7 +220,8 @@ internal class NodeParts
     private void FollowApplications(AccessDocument document)
     {
         if (document.LastApplicationId == 0) return;
-        bool namesRemoved = accessKey.FeatureLevel >= FeatureGates.RemovedApplications;
+        bool namesRemoved = accessKey.FeatureLevel >= FeatureGates.RemovedApplications || document.NeedsLevel11
+            || ApplicationTable.IsOfLevel11(Live.Known.Cluster); // a starting node may not know its level yet
         if (ApplicationChanges.SettingOf(document, namesRemoved) is { } setting) Live.Merge(setting);
     }
 

@@ -8,6 +8,7 @@ using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
+using Gache.Store;
 
 namespace Gache.Redis.Acl;
 
@@ -17,6 +18,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
     private const string NoFile = "This Redis instance is not configured to use an ACL file";
 
     private readonly RedisHost server = session.Host;
+    private readonly Scope scope = session.Login.Scope;
     private readonly ConfiguredUsers? configured = session.Host.Settings.ConfiguredUsers;
     private readonly DateTimeOffset now = session.Host.Router.Time.GetUtcNow();
 
@@ -29,7 +31,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         session.Login.Identify(out Grant grant);
         Invocation command = session.InvocationOf(server.Rows.Find("ACL"u8)!, args);
         Permit? permit = RedisLogin.Authorize(grant, command, out RespError? error);
-        error ??= session.Login.ErrorOfRole(Rights.Admin); // again, because only now is there a permit that ends with the right
+        error ??= AclCommands.ErrorOfRole(session.Login); // again, because only now is there a permit that ends with the right
         bool usesFile = args.Is(1, "SAVE"u8) || args.Is(1, "LOAD"u8);
         if (error is null && usesFile && !await server.AclFileUse.EnterAsync(0, session.Deadline.LeftToStart, []).ConfigureAwait(false))
             error = RedisErrors.Late;
@@ -62,10 +64,17 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         await server.AllNodes.AskAsync(NodeQuestion.AwaitUsers, body.WrittenMemory, timeout).ConfigureAwait(false);
     }
 
-    private static (AccessDocument? Next, string? Fault) Remove(AccessDocument document, string[] names) =>
-        names.Contains(Passwords.DefaultUser)
-            ? (null, DefaultUser.NotRemovable)
-            : (names.Intersect(document.Users.Keys).Aggregate(document, static (all, name) => all.With(name, null)), null);
+    private (AccessDocument? Next, string? Fault) Remove(AccessDocument document, string[] names)
+    {
+        if (names.Contains(Passwords.DefaultUser)) return (null, DefaultUser.NotRemovable);
+        ILookup<bool, string> found = names.Intersect(document.Users.Keys).ToLookup(name => document.Users[name].Scope == scope);
+
+        // The reply 0 would tell an administrator that a login is gone which still works.
+        if (!scope.IsApplication && found[false].FirstOrDefault() is { } other)
+            return (null, ApplicationLogins.OfOtherScope(document, other));
+
+        return (found[true].Aggregate(document, static (all, name) => all.With(name, null)), null);
+    }
 
     /// <summary>Stores the change, and writes the reply. Returns its revision; 0 if it has none.</summary>
     private async Task<ulong> ChangeAsync(Grant grant, Permit permit, RespArgs args, string[] texts)
@@ -82,8 +91,8 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
             if (next is null) return (null, new Declined(ProblemTable.BodyMalformed, fault!));
             (before, after) = (document, next);
             return (next == document ? null : next, null);
-        }, grant).ConfigureAwait(false);
-        if (why is null) server.AccessLog?.Changed(grant, session.Details.Address, before, after);
+        }, grant.Borrower ?? grant).ConfigureAwait(false);
+        if (why is null) server.AccessLog?.Changed(grant.Borrower ?? grant, session.Details.Address, before, after);
         if (why is null && !removes && (loads || texts[0] == Passwords.DefaultUser)) why = ReplacePassword(after);
         if (why is null) KeepUser(grant, before, after);
         if (why is not null) reply.Error(RedisErrors.Of(why), why.IsUnknown);
@@ -123,11 +132,15 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
     {
         if (UserRules.FaultOfName(name) is { } wrong) return (null, wrong);
         bool isDefault = name == Passwords.DefaultUser;
+        if (isDefault && scope.IsApplication) return (null, ApplicationLogins.NoDefaultUser);
+        if (document.Users.GetValueOrDefault(name) is { } known && known.Scope != scope)
+            return (null, ApplicationLogins.OfOtherScope(document, name));
+
         Passwords? passwords = server.Logins.Required?.Current;
         AccessUser newUser = configured?.NewUser ?? UserRules.New;
         AccessUser present = isDefault
             ? DefaultUser.Of(document, Keeper, passwords)
-            : document.Users.GetValueOrDefault(name) ?? newUser with { Generation = document.Number };
+            : document.Users.GetValueOrDefault(name) ?? newUser with { Generation = document.Number, Scope = scope };
         (AccessUser? user, string? fault) = UserRules.Apply(present, rules, now, newUser);
         if (user is null) return (null, fault);
         if (isDefault && server.Logins.Required is { YieldsToRules: false } required)
@@ -175,13 +188,13 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
     private string? SaveTo(string path)
     {
         const string Failed = "ERR There was an error trying to save the ACLs";
-        if (AclCommands.UsersOf(server).FirstOrDefault(static one => !UserRules.FitsLine(one.Value)).Key is { } name)
+        if (AclCommands.UsersOf(server, scope).FirstOrDefault(static one => !UserRules.FitsLine(one.Value)).Key is { } name)
             return $"{Failed}: the permissions that gache access gave to '{name}' cannot be written to an ACL file. "
                 + "Recreate that user with ACL SETUSER";
 
         try
         {
-            string text = string.Join('\n', [.. AclCommands.LinesOf(server), ""]);
+            string text = string.Join('\n', [.. AclCommands.LinesOf(server, scope), ""]);
             Replace(AccessDocument.Empty, AclFile.Parse(text, path)); // the next start must take the file
             UserFile.WriteText(path, text, isSecret: true);
             return null;

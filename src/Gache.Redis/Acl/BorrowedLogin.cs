@@ -13,11 +13,12 @@ internal sealed class BorrowedLogin : IDisposable
     private readonly CancellationTokenRegistration withApplication;
 
     /// <summary>Begins the login.</summary>
+    /// <param name="administrator">The administrator's login.</param>
     /// <param name="own">The administrator's permit.</param>
     /// <param name="application">The rights of the application.</param>
-    public BorrowedLogin(Permit own, Grant application)
+    public BorrowedLogin(Grant administrator, Permit own, Grant application)
     {
-        (this.own, this.application, Grant) = (own, application, application.Copy());
+        (this.own, this.application, Grant) = (own, application, application.Copy(administrator));
         (withOwn, withApplication) = (own.Ended.Register(Grant.End), application.Present.Ended.Register(Grant.End));
     }
 

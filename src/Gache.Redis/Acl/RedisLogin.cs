@@ -65,10 +65,11 @@ internal sealed class RedisLogin(
     public Scope Scope => Scope.Of(Application);
 
     /// <summary>The user or the application, as a text that no other one has.</summary>
-    public string Owner => Application == 0 ? User : Node.Access.Application.EntryOf(Application);
+    public string Owner => Application == 0 ? User : $"{Node.Access.Application.EntryOf(Application)} {User}";
 
-    /// <summary>Which password of the node's file the client has logged in with.</summary>
-    public PasswordLine Password => logins?.Required?.LineOf(accepted) ?? PasswordLine.None;
+    /// <summary>Which password of the node's file, or of its application, the client has logged in with.</summary>
+    public PasswordLine Password =>
+        accepted?.OldPassword is not null ? PasswordLine.OldOfApplication : logins?.Required?.LineOf(accepted) ?? PasswordLine.None;
 
     /// <summary>Returns a task that completes when a starting node can tell what this client may do; null if it can already.</summary>
     /// <param name="sent">The login in the client's command, or null.</param>
@@ -154,8 +155,8 @@ internal sealed class RedisLogin(
         if (result.Grant is { } grant)
         {
             LogInAs(result.OfConnection ?? grant);
-            if (logins.Required is { } required && Password != PasswordLine.None) login = required.OfConnections;
-            logins.Required?.CountUse(grant);
+            if (logins.Required is { } required && required.LineOf(accepted) != PasswordLine.None) login = required.OfConnections;
+            logins.CountUse(grant, address);
         }
 
         if (result.Outcome == LoginOutcome.Wrong) failures++;
@@ -164,7 +165,7 @@ internal sealed class RedisLogin(
             LoginOutcome.Accepted => null,
             LoginOutcome.UsersUnknown => RightsUnknown,
             LoginOutcome.Busy => RedisErrors.Of(Refused.Busy),
-            _ => $"WRONGPASS {logins.WrongLogin.Detail}",
+            _ => $"WRONGPASS {(result.Why ?? logins.WrongLogin).Detail}",
         };
     }
 
@@ -184,7 +185,7 @@ internal sealed class RedisLogin(
         if (!grant.MayActAsApplication) return "NOPERM only an administrator whom no rule restricts may act as an application";
         if (logins?.Keeper.Rules?.FindApplication(application) is not { } wanted || grant.IsOpen)
             return "ERR no application has this name (gache app list)";
-        var loan = new BorrowedLogin(own, wanted);
+        var loan = new BorrowedLogin(grant, own, wanted);
         LogInAs(loan.Grant);
         borrowed = loan;
         return null;
@@ -216,6 +217,13 @@ internal sealed class RedisLogin(
             : null;
         if (isTooLong) return null;
         Permit present = grant.Present; // it ends if the user gets other rules during the checks
+        bool isOfApplication = grant.Scope.IsApplication && !command.IsForAll;
+        if (isOfApplication && !AclCommands.IsOnOwnUsers(grant, command, args))
+        {
+            error = command.Applications.ErrorOf(command, args, grant.Name);
+            if (error is not null) return null;
+        }
+
         if (grant.User.Rules is { } rules && !command.IsForAll)
         {
             error = grant.HasEnded ? RedisErrors.Of(EndedRights.OfLogin)
@@ -226,12 +234,7 @@ internal sealed class RedisLogin(
         }
 
         Rights needs = command.NeedsWith(args);
-        if (grant.Application != 0 && !command.IsForAll)
-        {
-            error = command.Applications.ErrorOf(command, args, grant.Name);
-            if (error is not null) return null;
-            needs &= Rights.Read | Rights.Write; // such a command shows an application only its own part, so it needs no role
-        }
+        if (isOfApplication) needs &= Rights.Read | Rights.Write; // its commands show only its own part, so they need no role
 
         Permit? permit = null;
         KeyPositions keys = command.Keys;

@@ -20,7 +20,7 @@ internal static class RevokedClients
     {
         RedisHost server = session.Host;
         session.Login.Identify(out Grant grant);
-        if (grant.Application != 0) return grant.HasEnded;
+        if (grant is { Scope.IsApplication: true, HasEnded: true }) return true;
         if (session.Login.HasLostUser && !server.Logins.Keeper.Rules!.Document.Users.ContainsKey(grant.Name)) return true;
         if (session.Subscriber is not { Count: > 0 } subscriber || server.ChannelGrantOf(grant).User.Rules is not { } rules) return false;
         return !server.Channels.TopicsOf(subscriber).All(topic => Topics.KindOf(topic) == TopicKind.Pattern

@@ -63,7 +63,7 @@ internal static class ApplicationConfig
         }
 
         ChangedApplication changed = await session.Host.Node.Applications.ChangeAsync(
-            new Operator(grant, grant.Present, session.Details.Address), grant.Name,
+            new Operator(grant, grant.Present, session.Details.Address), session.Host.FindApplication(grant.Application)?.Name ?? "",
             present => new(present with { Options = present.Options with { Events = events } }, null)).ConfigureAwait(false);
         if (changed.Why is { } why) reply.Error(RedisErrors.Of(why), why.IsUnknown);
         else reply.Ok();

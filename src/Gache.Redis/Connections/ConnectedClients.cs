@@ -69,6 +69,7 @@ internal static class ConnectedClients
     {
         PasswordLine.Second => " password=second",
         PasswordLine.Removed => " password=removed",
+        PasswordLine.OldOfApplication => " password=old",
         _ => "",
     };
 

@@ -198,7 +198,8 @@ internal static class ScanCommands
         RedisHost server = session.Host;
         int database = session.Database;
         session.Login.Identify(out Grant grant);
-        if ((grant.ForCommand(Rights.Observe) ?? grant.ForAll(Rights.Read, [])) is not { } permit)
+        Rights role = grant.Scope.IsApplication ? Rights.None : Rights.Observe;
+        if ((grant.ForCommand(role) ?? grant.ForAll(Rights.Read, [])) is not { } permit)
         {
             reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Observe)));
         }

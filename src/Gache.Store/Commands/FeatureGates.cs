@@ -34,6 +34,9 @@ public static class FeatureGates
     /// <summary>An application has its own stored scripts and libraries. A peer without this would use those of ordinary users.</summary>
     public const uint OwnCode = 11;
 
+    /// <summary>An application has users, a suspension or forbidden commands. A peer without this admits none of these logins.</summary>
+    public const uint ApplicationLogins = 11;
+
     /// <summary>A node asks for a turn before it changes the users. A peer without this does not know the question.</summary>
     public const uint ChangeTurns = 11;
 

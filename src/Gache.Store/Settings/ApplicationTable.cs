@@ -44,6 +44,10 @@ public sealed record ApplicationOptions(int Id, string Name)
 /// </remarks>
 public sealed class ApplicationTable
 {
+    /// <summary>From feature level 11 on, the version is the number of the list plus this.</summary>
+    /// <remarks>A routing-only node of 0.8.0 derives a table, too. That one lacks applications, so it must never win.</remarks>
+    public const ulong FirstVersionOfLevel11 = 1UL << 62;
+
     private const string RemovedMark = "removed";
 
     private readonly Dictionary<int, ApplicationOptions> byId = [];
@@ -93,6 +97,13 @@ public sealed class ApplicationTable
         string text = string.Join('\n', removed is [] ? lines : lines.Append($"{RemovedMark} {string.Join(' ', removed)}"));
         bool fits = System.Text.Encoding.UTF8.GetByteCount(text) <= ClusterSettings.MaxValueBytes;
         return fits ? ClusterSettings.None.WithText(SettingId.Applications, text, version) : null;
+    }
+
+    /// <summary>Returns true if some settings have a table from <see cref="FirstVersionOfLevel11"/> on.</summary>
+    public static bool IsOfLevel11(ClusterSettings settings)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        return settings.VersionOf(SettingId.Applications) >= FirstVersionOfLevel11;
     }
 
     /// <summary>Returns the options of an application; null if the table lacks it.</summary>

@@ -19,7 +19,7 @@ internal sealed record DeployedNode(string Host, string[] Arguments, Dictionary<
 /// </summary>
 internal sealed class DeployedNodes : IAsyncDisposable
 {
-    private static readonly string[] SharedVolumes = ["/backups", "/login", "/certs", "/backup-user"];
+    private static readonly string[] SharedVolumes = ["/backups", "/login", "/certs", "/backup-user", "/passwords"];
 
     private readonly TestFolder folder = new();
     private readonly DeployedNode[] nodes;

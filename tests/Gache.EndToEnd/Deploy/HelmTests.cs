@@ -105,6 +105,31 @@ public sealed class HelmTests
         Assert.Equal("kept", (await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Get, $"{nodes.Url(2)}/key/a"))).Text);
     }
 
+    [Theory(Explicit = true)]
+    [InlineData("passwordSecret=login", Password)]
+    [InlineData("keySecret=key", null)]
+    public async Task The_job_of_applications_adds_them_and_follows_their_values_and_secrets(string secret, string? password)
+    {
+        const string First = "the-first-password-of-the-shop", Second = "the-second-password-of-the-shop";
+        string values = $"{secret},applications[0].name=pages,applications[0].secret=pages,applications[0].spread=true,"
+            + "applications[0].evict=it's:,applications[1].name=shop,applications[1].secret=shop";
+        Manifest manifest = await RenderAsync($"{values},applications[1].memory=8MiB,applications[1].forbid={{keys,config|set}}");
+        await using DeployedNodes nodes = await StartAsync(manifest, password);
+        await File.WriteAllTextAsync(nodes.Here(0, "/passwords/pages"), "too short", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(nodes.Here(0, "/passwords/shop"), First, TestContext.Current.CancellationToken);
+
+        Assert.NotEqual(0, await RunAsync(nodes, manifest["Job"]));
+        Assert.Matches("""passwords":1,"memoryBytes":8388608,.*"forbid":\["config.set","keys"]""", await ReadAsync("shop"));
+
+        await File.WriteAllTextAsync(nodes.Here(0, "/passwords/pages"), $"{First}-pages", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(nodes.Here(0, "/passwords/shop"), $"{Second}\n{First}\n", TestContext.Current.CancellationToken);
+        Assert.Equal(0, await RunAsync(nodes, (await RenderAsync($"{values},applications[1].suspended=true"))["Job"]));
+        Assert.Matches("""passwords":2,"memoryBytes":0,.*"suspended":true,"forbid":\[]""", await ReadAsync("shop"));
+        Assert.Matches("""evict":"[^"]*it's:.*"spread":true""", await ReadAsync("pages"));
+
+        async Task<string> ReadAsync(string name) => (await nodes.Client.SendAsync(HttpMethod.Get, $"{nodes.Url(1)}/apps/{name}")).Text;
+    }
+
     [Fact(Explicit = true)]
     public async Task The_archive_and_its_restore_get_the_bucket_and_only_the_restore_gets_the_key()
     {
@@ -185,6 +210,8 @@ public sealed class HelmTests
     [InlineData("initFrom=latest", "bootstrap=manual")]
     [InlineData("keySecret=key,archive.address=s3://copies/shop", "backup.userSecret")]
     [InlineData("tls.clientCertificates=required", "tls.secret")]
+    [InlineData("applications[0].name=shop,applications[0].secret=shop", "passwordSecret")]
+    [InlineData("passwordSecret=login,applications[0].name=shop", "secret")]
     [InlineData("voters=4", "voters")]
     [InlineData("backup.keep=0", "keep")]
     [InlineData("passwordSecrets=login", "passwordSecrets")]

@@ -18,6 +18,8 @@ public sealed class AppCommandTests
 
         Assert.Contains("exists and keeps", await cluster.TypeAsync(Add), StringComparison.Ordinal);
         Assert.Matches("8MiB .* db2/", await cluster.TypeAsync("app list"));
+        await cluster.TypeAsync("app add shop --memory 9MiB --update");
+        Assert.Matches("9MiB .* db2/", await cluster.TypeAsync("app list"));
         Assert.Contains("refused: the application 'shop'", await cluster.TypeAsync("app add SHOP", exitCode: 1), StringComparison.Ordinal);
     }
 

@@ -70,9 +70,19 @@ public sealed class DocumentedRequestsTests
            select $"{user}.{name}",
     ];
 
+    /// <summary>The fields that need a client of an old password, or a new user of an application. Their own tests check them.</summary>
+    private static readonly string[] FieldsOfTeams =
+    [
+        "PUT /access/{name} 200.app",
+        .. from name in (string[])["address", "connections", "idleSeconds"]
+           select $"GET /apps 200.applications[].oldPasswordUse.clients[].{name}",
+    ];
+
     /// <summary>The users of the node: one who asks, and one who is asked about.</summary>
     private static AccessDocument Users => AccessDocument.Empty.With("root", UserWith("root")).With("shop", UserWith("shop"))
-        .With(new Application(new(1, "closed")) { IsRemoved = true });
+        .With(new Application(new(1, "closed")) { IsRemoved = true })
+        .With(new Application(new(Store.Databases.OneSlotFlag + 2, "billing")) { PasswordHashes = ["old", "new"] })
+        .With("reader", new AccessUser { Scope = Store.Scope.Of(Store.Databases.OneSlotFlag + 2) });
 
     [Fact]
     public async Task The_server_takes_and_answers_every_request_as_its_document_says()
@@ -105,7 +115,7 @@ public sealed class DocumentedRequestsTests
         Mark(shape, document, MoveText.OfShard(new MoveList([], [], 0), FullReport(), showsPrefixes: true), wrong);
         Mark(shape, document, FullTop(), wrong, "/top");
         wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys, .. FieldsOfRules])
-            .Except(FieldsOfBacklogs)
+            .Except(FieldsOfBacklogs).Except(FieldsOfTeams)
             .Where(field => !field.Contains(OneApplication, StringComparison.Ordinal))
             .Except(RestoreForms.OfReport.Select(field => $"GET {RestoreEndpoint.Path} 200.{field.Name}"))
             .Select(field => $"{field} is in the document, but in no answer"));
@@ -274,15 +284,15 @@ public sealed class DocumentedRequestsTests
     private static async Task<TestNode> StartAsync()
     {
         TestNode node = await SecuredNode.StartAsync();
-        await SecuredNode.StoreAsync(node, Users);
         node.Login = "Authorization: Bearer root\r\n";
         Assert.True(ShardId.TryParse(QueryParameters.ExampleShard, out ShardId shard));
         DateTimeOffset then = DateTimeOffset.UnixEpoch.AddDays(1);
         Alarm[] alarms = [new(AlarmCode.ImportUnfinished, "why"), new(AlarmCode.Maintenance, "chosen")];
-        ReplicaStatus status = MemoryShard.Leading() with { Alarms = [.. alarms], Size = 1 };
+        ReplicaStatus status = MemoryShard.Leading() with { Alarms = [.. alarms], Size = 1, FeatureLevel = FeatureLevels.Latest };
         MemberStatus missing = new(new NodeId(8), "127.0.0.1:7002", "127.0.0.1:8002", "voter", 0, false) { IsMissing = true };
         MemberStatus spare = new(new NodeId(9), "127.0.0.1:7003", "127.0.0.1:8003", "learner", 0, true) { IsSpare = true, Priority = 0 };
         node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, missing, spare], EarliestDate = 1_000 };
+        await SecuredNode.StoreAsync(node, Users);
         await node.AskAsync("POST", $"/backup/archive?until=1000&address=/a&snapshot=900&shards={shard.ToString()[..8]}");
         node.Shard.Folder = new FolderReport(MemoryShard.Node, "127.0.0.1:8001", false, shard, "127.0.0.1:8001")
         {

@@ -38,6 +38,9 @@ internal static class RedisCounts
     /// <summary>An application has written a key as HTTP clients do.</summary>
     public const string PlainApplicationWrites = "plain writes of applications";
 
+    /// <summary>The user, the forbidden commands and the suspension of an application were checked.</summary>
+    public const string Suspensions = "suspensions that were checked at once";
+
     /// <summary>A write was refused for the quota of its application.</summary>
     public const string QuotaRefusals = "writes that met a quota";
     public const string SettingChanges = "changes by CONFIG SET that were checked at once";

@@ -65,6 +65,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.HasColdJobs) Keys = [.. Keys, ColdJobs.Tag];
         if (world.HasLargeFlushes) workloads.Add(new SweptFlushes(this, random.Fork()));
         if (world.HasApplications) workloads.AddRange(Enumerable.Repeat(new Tenants(this, random.Fork()), 3));
+        if (world.HasApplications) workloads.Add(new TeamLogins(this, random.Fork()));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
         if (world.Has(Features.NodeCommands))
         {

@@ -109,6 +109,7 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
         using var message = new HttpRequestMessage(request.Method, new Uri(request.Path, UriKind.Relative));
         if (request.Method != HttpMethod.Get)
             message.Content = request.Upload ?? new ByteArrayContent(request.Body) { Headers = { ContentType = new("application/json") } };
+        if (request.OnlyAdds) message.Headers.IfNoneMatch.Add(System.Net.Http.Headers.EntityTagHeaderValue.Any);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(Timeout);
         try

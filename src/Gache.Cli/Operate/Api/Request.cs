@@ -12,6 +12,9 @@ internal sealed record Request(HttpMethod Method, string Path, byte[] Body)
     /// <summary>A body that is too large for memory, and takes the place of <see cref="Body"/>; else null.</summary>
     public HttpContent? Upload { get; init; }
 
+    /// <summary>True to send <c>If-None-Match: *</c>, so that the request replaces nothing that exists.</summary>
+    public bool OnlyAdds { get; init; }
+
     /// <summary>Creates a POST request with <paramref name="body"/>.</summary>
     public static Request Post<T>(string path, T body, JsonTypeInfo<T> type) => new(HttpMethod.Post, path, JsonSerializer.SerializeToUtf8Bytes(body, type));
 }

@@ -271,7 +271,7 @@ internal sealed record AccessJson(
 /// <summary>A user. A prefix is a string, or an object with base64.</summary>
 internal sealed record UserJson(
     [property: JsonRequired] string Name, System.Text.Json.JsonElement[]? Read, System.Text.Json.JsonElement[]? Write, bool Observe, bool Operate, bool Admin, [property: JsonRequired] TokenJson[] Tokens,
-    string? Rules = null, bool Off = false, bool Nopass = false);
+    string? Rules = null, bool Off = false, bool Nopass = false, string? App = null);
 
 /// <summary>A token. Only the answer that makes it has the token itself.</summary>
 internal sealed record TokenJson(
@@ -279,7 +279,7 @@ internal sealed record TokenJson(
     bool Keyless = false);
 
 /// <summary>The body of <c>PUT /access/NAME</c>.</summary>
-internal sealed record RightsRequest(string[] Read, string[] Write, bool Observe, bool Operate, bool Admin);
+internal sealed record RightsRequest(string[] Read, string[] Write, bool Observe, bool Operate, bool Admin, string? App = null);
 
 /// <summary>The body of <c>POST /access/NAME/tokens</c>.</summary>
 internal sealed record TokenRequest(string? Ttl, string? Password = null);
@@ -288,7 +288,23 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 internal sealed record AppJson(
     [property: JsonRequired] string Name, int Passwords, bool Removing, string? Password, string? Warning,
     long MemoryBytes, string? Evict, long Keys, long UsedBytes, long OpenConnections, long Calls, long Refusals, long RunMicroseconds,
-    long Hits, long Misses, long EvictedKeys, long ExpiredKeys, long ReceivedBytes, long SentBytes);
+    long Hits, long Misses, long EvictedKeys, long ExpiredKeys, long ReceivedBytes, long SentBytes)
+{
+    /// <summary>True if its logins are refused.</summary>
+    public bool Suspended { get; init; }
+
+    /// <summary>The commands that it may not run.</summary>
+    public string[]? Forbid { get; init; }
+
+    /// <summary>The use of the older password; null unless it has two.</summary>
+    public OldPasswordJson? OldPasswordUse { get; init; }
+}
+
+/// <summary>The machines that use an application's older password, and the nodes that have not named theirs.</summary>
+internal sealed record OldPasswordJson([property: JsonRequired] OldClientJson[] Clients, [property: JsonRequired] string[] SilentNodes);
+
+/// <summary>One such machine.</summary>
+internal sealed record OldClientJson([property: JsonRequired] string Address, long Connections, long IdleSeconds);
 
 /// <summary>The answer to <c>GET /apps</c>.</summary>
 internal sealed record AppsJson([property: JsonRequired] AppJson[] Applications);
@@ -296,7 +312,8 @@ internal sealed record AppsJson([property: JsonRequired] AppJson[] Applications)
 /// <summary>The changes of an application. Null leaves a thing as it is.</summary>
 internal sealed record AppRequest(
     long? MemoryBytes = null, string? Evict = null, int? Connections = null, bool? Rotate = null, bool? RevokeOld = null,
-    bool? RevokeNew = null, bool? Spread = null);
+    bool? RevokeNew = null, bool? Spread = null, bool? Suspended = null, string[]? Forbid = null, string? Password = null,
+    string? OldPassword = null);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

@@ -87,12 +87,17 @@ internal sealed class AccessCommand
         var observe = new Option<bool>("--observe") { Description = "Lets the user view the cluster and its metrics" };
         var operate = new Option<bool>("--operate") { Description = "Lets the user change the cluster: members, leaders, slots" };
         var admin = new Option<bool>("--admin") { Description = "Lets the user do everything, and grant permissions to other users" };
+        var app = new Option<string?>("--app")
+        {
+            HelpName = "NAME", Description = "Makes it a user of this application. Its prefixes then name the application's keys",
+        };
         return Subcommand(
             "add", "Creates a user, and prints a login file for curl -K and --as. "
                 + "If the user already has a token, only the permissions are replaced",
             async (parse, client, cancel) =>
             {
                 var rights = new RightsRequest(parse.GetValue(read) ?? [], parse.GetValue(write) ?? [], parse.GetValue(observe), parse.GetValue(operate), parse.GetValue(admin));
+                if (parse.GetValue(app) is { } application) rights = rights with { App = TypedText.Clean(application) };
                 if (rights.Read.Concat(rights.Write).FirstOrDefault(static one => one.EndsWith('*')) is { } pattern)
                     return terminal.Refuse(ToolExitCode.Usage, Values.ValueCommand.HintAtStar(pattern)!);
 
@@ -109,7 +114,7 @@ internal sealed class AccessCommand
                     await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output))).ConfigureAwait(false);
                 return await TellForceAsync(client, made.Revision, $"{user} has {RightsOf(now) switch { "" => "no permissions now", var all => $"only these permissions now: {all}" }}", cancel).ConfigureAwait(false);
             },
-            name, read, write, observe, operate, admin, ttl, output, passwordFile);
+            name, read, write, observe, operate, admin, app, ttl, output, passwordFile);
     }
 
     private Command Revoke()
@@ -351,6 +356,7 @@ internal sealed class AccessCommand
         IEnumerable<string> keys = (user.Read ?? []).Select(prefix => $"--read {Shown(prefix)}").Concat((user.Write ?? []).Select(prefix => $"--write {Shown(prefix)}"));
         (string Name, bool IsGiven)[] roles = [("--observe", user.Observe), ("--operate", user.Operate), ("--admin", user.Admin)];
         string rights = user.Rules ?? string.Join(' ', keys.Concat(roles.Where(role => role.IsGiven).Select(role => role.Name)));
+        if (user.App is { } application) rights = $"--app {application} {rights}".TrimEnd();
         return $"{(user.Off ? "off " : "")}{(user.Nopass ? "nopass " : "")}{rights}";
     }
 

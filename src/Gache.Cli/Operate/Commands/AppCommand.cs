@@ -19,10 +19,12 @@ internal sealed class AppCommand
     private readonly Terminal terminal;
     private readonly TimeProvider clock;
     private readonly ClusterOptions cluster = new();
+    private readonly AppLoginOptions logins = new();
     private readonly Argument<string> name = new("NAME") { Description = "The name of the application, which is also its user name" };
-    private readonly Option<bool> rotate = new("--rotate") { Description = "Prints a second password. The present one stays valid" };
+    private readonly Option<bool> rotate = new("--rotate") { Description = "Adds a second password, and prints it. The present one stays valid" };
     private readonly Option<bool> revokeOld = new("--revoke-old") { Description = "Revokes the older password, and ends its connections" };
     private readonly Option<bool> revokeNew = new("--revoke-new") { Description = "Revokes the newer password: undoes --rotate" };
+    private readonly Option<bool> update = new("--update") { Description = "Changes an application that exists with other options" };
     private readonly Option<bool> yes = new("--yes") { Description = "Removes without asking" };
 
     private readonly Option<bool> spread = new("--spread")
@@ -55,7 +57,8 @@ internal sealed class AppCommand
 
     /// <summary>Leaves out the titles of these refusals. They speak of bodies, paths and users, which the command line lacks.</summary>
     private static string WordsOf(Reply reply) =>
-        reply is { Status: (int)HttpStatusCode.BadRequest or (int)HttpStatusCode.NotFound, Detail: { } detail }
+        reply.Detail is { } detail
+        && (HttpStatusCode)reply.Status is HttpStatusCode.BadRequest or HttpStatusCode.NotFound or HttpStatusCode.PreconditionFailed
             ? $"{reply.From} refused: {detail}"
             : reply.Words;
 
@@ -69,11 +72,21 @@ internal sealed class AppCommand
         app.Hits + app.Misses == 0 ? "-" : $"{Number(100 * app.Hits / (app.Hits + app.Misses))} %",
         Number(app.EvictedKeys), Number(app.ExpiredKeys), ByteSize.Describe(app.ReceivedBytes + app.SentBytes),
         Printable.Line(app.Evict ?? ""),
-        app.Removing ? "removal unfinished: run gache app remove" : app.Passwords switch
-        {
-            0 => "no password: run gache app add", 1 => "", _ => "two passwords",
-        },
+        Printable.Line(app.Removing ? "removal unfinished: run gache app remove" : string.Join("; ", NotesOf(app))),
     ];
+
+    private static IEnumerable<string> NotesOf(AppJson app)
+    {
+        if (app.Suspended) yield return "suspended";
+        if (app.Forbid is [_, ..] names) yield return $"forbidden: {string.Join(',', names)}";
+        if (app.Passwords != 1) yield return app.Passwords == 0 ? "no password: run gache app add" : "two passwords";
+        if (app.OldPasswordUse is not { } old) yield break;
+        IEnumerable<string> clients = old.Clients.Select(static one =>
+            $"{one.Address} ({(one.Connections > 0 ? Count(one.Connections, "connection") : $"{Number(one.IdleSeconds)} s ago")})");
+        if (old.Clients.Length > 0) yield return $"the old one is used by {string.Join(", ", clients)}";
+        if (old.SilentNodes.Length > 0) yield return $"clients of the old one are unknown at {string.Join(", ", old.SilentNodes)}";
+        else if (old.Clients.Length == 0) yield return "no client has used the old one since the rotation, or since its node's start";
+    }
 
     private Command Create() => new(
         "app",
@@ -82,14 +95,15 @@ internal sealed class AppCommand
         + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
         Subcommand("add", "Adds an application, and prints its URL with the password. A repeat changes nothing",
-            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Put, cancel), name, memory, evict, connections, spread)
+            (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Put, cancel),
+            [name, memory, evict, connections, spread, .. logins.All, update])
             .WithExamples("gache app add shop --memory 2GiB"),
         Subcommand("list", "Lists the applications with their memory, keys, connections and commands", ListAsync)
             .WithExamples("gache app list"),
         Subcommand("set", "Changes an application while it runs",
             (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Patch, cancel),
-            name, memory, evict, connections, rotate, revokeOld, revokeNew)
-            .WithExamples("gache app set shop --rotate"),
+            [name, memory, evict, connections, .. logins.All, rotate, revokeOld, revokeNew])
+            .WithExamples("gache app set shop --rotate", "gache app set shop --forbid keys,flushall"),
         Subcommand("remove", "Removes an application with all its keys", RemoveAsync, name, yes).WithExamples("gache app remove shop"),
     };
 
@@ -113,14 +127,17 @@ internal sealed class AppCommand
     private async Task<int> ChangeAsync(ParseResult parse, ClusterClient client, HttpMethod method, CancellationToken cancel)
     {
         bool adds = method == HttpMethod.Put;
-        if (ReadLimits(parse, out AppRequest change) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+        if ((ReadLimits(parse, out AppRequest change) ?? logins.Read(parse, ref change)) is { } wrong)
+            return terminal.Refuse(ToolExitCode.Usage, wrong);
+
         if (adds && parse.GetValue(spread)) change = change with { Spread = true };
         if (!adds && parse.GetValue(rotate)) change = change with { Rotate = true };
         if (!adds && parse.GetValue(revokeOld)) change = change with { RevokeOld = true };
         if (!adds && parse.GetValue(revokeNew)) change = change with { RevokeNew = true };
         if (!adds && change == new AppRequest()) return terminal.Refuse(ToolExitCode.Usage, "give an option to change, such as --memory");
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(change, Wire.Default.AppRequest);
-        Reply reply = await client.SendAsync(new Request(method, PathOf(parse), body), cancel).ConfigureAwait(false);
+        var request = new Request(method, PathOf(parse), body) { OnlyAdds = adds && !parse.GetValue(update) };
+        Reply reply = await client.SendAsync(request, cancel).ConfigureAwait(false);
         if (reply.Read(Wire.Default.AppJson) is not { } app || !reply.IsSuccess) return Refuse(reply);
         if (app.Warning is { } warning) await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
 
@@ -129,10 +146,11 @@ internal sealed class AppCommand
         if (terminal.IsJson) terminal.WriteJson(WriteFields);
         else if (url is not null) await terminal.Output.WriteLineAsync(Printable.Line(url)).ConfigureAwait(false);
 
-        string note = app.Password is null
+        string note = app.Password is null && change.Password is null
             ? adds ? $"{app.Name} exists and keeps its password. To get another, run gache app set {app.Name} --rotate" : "changed"
-            : app.Passwords == 1 ? "Keep this URL: the password is shown only once"
-            : $"The older password still works. When no client uses it, run gache app set {app.Name} --revoke-old";
+            : app.Passwords == 1
+                ? url is null ? $"{app.Name} has the given password, and no other" : "Keep this URL: the password is shown only once"
+            : $"The older password still works. When gache app list shows no client of it, run gache app set {app.Name} --revoke-old";
         await terminal.Errors.WriteLineAsync(Printable.Line(note)).ConfigureAwait(false);
         return ToolExitCode.Done;
 

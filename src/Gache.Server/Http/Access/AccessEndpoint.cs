@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Gache.Node.Access;
+using Gache.Node.Applications;
 using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Primitives.Keys;
@@ -10,6 +11,7 @@ using Gache.Replication.Node;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
+using Gache.Store;
 
 namespace Gache.Server.Http.Access;
 
@@ -67,7 +69,7 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
             if (keeper.IsUnsigned) json.WriteString("unsigned"u8, DigestOf(document));
             if (keeper.Alarm is { } alarm) json.WriteString("warning"u8, alarm.Text);
             json.WriteStartArray("users"u8);
-            foreach ((string name, AccessUser user) in document.Users) AccessText.WriteUser(json, name, user);
+            foreach (string name in document.Users.Keys) AccessText.WriteUser(json, name, document);
             json.WriteEndArray();
             json.WriteEndObject();
         }));
@@ -151,10 +153,15 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
             return;
         }
 
-        AccessUser user = rights;
+        string? application = AccessText.ReadApplication(body);
+        AccessDocument next = AccessDocument.Empty;
         Declined? declined = await ChangeAsync(context, document =>
         {
-            AccessUser present = document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody;
+            Application? owner = application is null ? null : document.FindApplication(application);
+            if (application is not null && owner is not { IsRemoved: false }) return (null, ApplicationChanges.Unknown);
+            Scope scope = owner is null ? Scope.Ordinary : Scope.Of(owner.Id);
+            AccessUser present = document.Users.GetValueOrDefault(name) ?? new AccessUser { Scope = scope };
+            if (present.Scope != scope) return (null, new(ProblemTable.BodyMalformed, ApplicationLogins.OfOtherScope(document, name)));
             if (present.Rules is not null)
             {
                 return (null, new Declined(
@@ -163,10 +170,10 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
                     + "Change the user with ACL SETUSER, or remove the user first"));
             }
 
-            user = present with { Read = rights.Read, Write = rights.Write, Roles = rights.Roles };
-            return (document.With(name, user), null);
+            next = document.With(name, present with { Read = rights.Read, Write = rights.Write, Roles = rights.Roles });
+            return (next, null);
         }).ConfigureAwait(false);
-        await AnswerAsync(context, declined, json => AccessText.WriteUser(json, name, user)).ConfigureAwait(false);
+        await AnswerAsync(context, declined, json => AccessText.WriteUser(json, name, next)).ConfigureAwait(false);
     }
 
     private async Task RemoveAsync(HttpContext context, string name) =>
@@ -205,6 +212,8 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
                 return (null, new Declined(ProblemTable.BodyMalformed,
                     "the user 'anyone' cannot have a token, because it stands for all clients that do not log in"));
             if (!document.Users.TryGetValue(name, out AccessUser? user)) return (null, UnknownUser);
+            if (password is not null && document.Applications.Any(one => one.PasswordHashes.Contains(AccessRules.HashOf(password))))
+                return (null, new Declined(ProblemTable.BodyMalformed, ApplicationLogins.SharedPassword));
             bool isNew = !user.Tokens.ContainsKey(id);
             if (isNew && user.Tokens.Count >= AccessDocument.MaxTokens)
             {

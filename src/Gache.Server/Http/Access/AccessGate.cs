@@ -66,7 +66,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
                 "unknown path. Use /key/{key} for keys, or GET / for an overview of the API");
         bool isForAll = needs == Rights.None && path is not "/access/me";
         if (fault is null && grant.IsAnonymous && needs != Rights.None) log()?.CountAnonymous(); // probes never log in
-        logins.Required?.CountUse(login.Grant!);
+        logins.CountUse(login.Grant!, grant.OldPassword is null ? null : context.Connection.RemoteIpAddress);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
         if (grant.Application != 0 && row is not { Apps: Apps.Yes }) return Refuse(context, login, NotForApplications);
         if (grant == Grant.Nobody && needs != Rights.None) return Refuse(context, login, Refused.NoPassword);
@@ -146,7 +146,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
             default:
                 login.Failures++;
                 if (Parse(header)?.Name is { } name) login.Tried = logins.NameInLog(name);
-                return logins.WrongLogin;
+                return check.Result.Why ?? logins.WrongLogin;
         }
     }
 

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Applications;
+using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Node.Wiring;
 using Gache.Primitives;
@@ -30,9 +31,11 @@ internal sealed class ApplicationEndpoint(NodeParts node)
 
         string method = context.Request.Method, name = path.Length == Path.Length ? "" : Uri.UnescapeDataString(path[(Path.Length + 1)..]);
         if (path.Length == Path.Length)
-            return method is "GET" or "HEAD" ? ListAsync(context) : AccessEndpoint.RefuseMethod(context, "GET, HEAD");
-        if (method is not ("PUT" or "PATCH" or "DELETE")) return AccessEndpoint.RefuseMethod(context, "PUT, PATCH, DELETE");
+            return method is "GET" or "HEAD" ? ListAsync(context, name: null) : AccessEndpoint.RefuseMethod(context, "GET, HEAD");
+        if (method is not ("GET" or "HEAD" or "PUT" or "PATCH" or "DELETE"))
+            return AccessEndpoint.RefuseMethod(context, "GET, HEAD, PUT, PATCH, DELETE");
         if (!Application.IsName(name)) return ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, Application.NameForm);
+        if (method is "GET" or "HEAD") return ListAsync(context, name);
         var caller = new Operator(grant, ConnectionLogin.PermitOf(context), context.Connection.RemoteIpAddress?.ToString() ?? "unknown");
         return method == "DELETE" ? RemoveAsync(context, caller, name) : ChangeAsync(context, caller, name, adds: method == "PUT");
     }
@@ -51,6 +54,8 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         json.WriteNumber("connections"u8, application.MaxConnections);
         json.WriteBoolean("spread"u8, application.Slot is null);
         if (application.Slot is { } slot) json.WriteNumber("slot"u8, slot);
+        json.WriteBoolean("suspended"u8, application.IsSuspended);
+        json.WriteStrings("forbid", application.Forbidden);
         if (application.IsRemoved) json.WriteBoolean("removing"u8, true);
     }
 
@@ -64,23 +69,57 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         json.WriteNumber("sentBytes"u8, traffic.BytesOut);
     }
 
-    private async Task ListAsync(HttpContext context)
+    private static void WriteOldPassword(Utf8JsonWriter json, OldPasswordReport report, int id)
+    {
+        json.WriteStartObject("oldPasswordUse"u8);
+        json.WriteNumber("connections"u8, report.Clients[id].Sum(static client => client.Connections));
+        json.WriteStartArray("clients"u8);
+        foreach (OldPasswordClient client in report.Clients[id].Take(OldPasswordUse.MaxAddresses))
+        {
+            json.WriteStartObject();
+            json.WriteString("address"u8, client.Address);
+            json.WriteNumber("connections"u8, client.Connections);
+            json.WriteNumber("idleSeconds"u8, client.IdleSeconds);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+        json.WriteStrings("silentNodes", report.SilentNodes);
+        json.WriteEndObject();
+    }
+
+    /// <summary>Answers with the list of all applications, or with the one that has a name.</summary>
+    private async Task ListAsync(HttpContext context, string? name)
     {
         IReadOnlyCollection<Application> all = node.Access?.Rules?.Document.Applications ?? [];
+        if (name is not null && (all = [.. all.Where(one => one.Name == name)]).Count == 0)
+        {
+            await ApplicationChanges.Unknown.SendAsync(context).ConfigureAwait(false);
+            return;
+        }
+
         Task<IReadOnlyDictionary<int, ApplicationTraffic>>? asking = all.Count > 0 ? node.Usage.TrafficOfClusterAsync() : null;
+        OldPasswordReport? old = all.Any(static one => one.PasswordHashes.Count > 1)
+            ? await OldPasswordUse.AskAsync(node.AllNodes).ConfigureAwait(false)
+            : null;
         IReadOnlyDictionary<int, ApplicationFigures> usage = all.Count > 0
             ? await node.Usage.OfClusterAsync().ConfigureAwait(false)
             : new Dictionary<int, ApplicationFigures>();
         IReadOnlyDictionary<int, ApplicationTraffic>? traffic = asking is null ? null : await asking.ConfigureAwait(false);
         await Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
         {
-            json.WriteStartObject();
-            json.WriteStartArray("applications"u8);
+            if (name is null)
+            {
+                json.WriteStartObject();
+                json.WriteStartArray("applications"u8);
+            }
+
             foreach (Application application in all.OrderBy(static one => one.Name, StringComparer.Ordinal))
             {
                 ApplicationFigures figures = usage.GetValueOrDefault(application.Id);
                 json.WriteStartObject();
                 WriteOptions(json, application);
+                if (application.PasswordHashes.Count > 1) WriteOldPassword(json, old!, application.Id);
                 json.WriteNumber("keys"u8, figures.Keys);
                 json.WriteNumber("usedBytes"u8, figures.Bytes);
                 json.WriteNumber("usedBytesOfFullestShard"u8, figures.MostBytes);
@@ -92,6 +131,7 @@ internal sealed class ApplicationEndpoint(NodeParts node)
                 json.WriteEndObject();
             }
 
+            if (name is not null) return;
             json.WriteEndArray();
             json.WriteEndObject();
         })).ConfigureAwait(false);
@@ -102,8 +142,11 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
         var request = ApplicationRequest.Read(body, takesPasswords: !adds);
         string password = AccessToken.Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(PasswordBytes));
-        (Application? application, Declined? why) = request.Wrong is { } wrong ? new(null, new(ProblemTable.BodyMalformed, wrong))
-            : adds ? await node.Applications.AddAsync(caller, name, password, request.Configure, request.Spreads).ConfigureAwait(false)
+        string? wrong = request.Wrong ?? await FindSharedPasswordAsync(name, request.Passwords).ConfigureAwait(false);
+        bool onlyAdds = context.Request.Headers.IfNoneMatch == "*";
+        (Application? application, Declined? why) = wrong is not null ? new(null, new(ProblemTable.BodyMalformed, wrong))
+            : adds ? await node.Applications.AddAsync(caller, name, password, request.Configure, request.Spreads, onlyAdds)
+                .ConfigureAwait(false)
             : await node.Applications.ChangeAsync(caller, name, present => request.Change(present, password)).ConfigureAwait(false);
         if (application is null)
         {
@@ -121,6 +164,16 @@ internal sealed class ApplicationEndpoint(NodeParts node)
             if ((why?.Detail ?? WarningOfQuotas() ?? ofPlace) is { } warning) json.WriteString("warning"u8, warning);
             json.WriteEndObject();
         })).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the mistake if a new password is one that the change itself cannot find in the document; else null.</summary>
+    private async Task<string?> FindSharedPasswordAsync(string name, string[] passwords)
+    {
+        IReadOnlyList<string> present = node.Access?.Rules?.Document.FindApplication(name)?.PasswordHashes ?? [];
+        foreach (string password in passwords.Where(one => !present.Contains(AccessRules.HashOf(one))))
+            if (await node.Logins.IsHiddenPasswordAsync(password).ConfigureAwait(false)) return ApplicationLogins.SharedPassword;
+
+        return null;
     }
 
     private string? WarningOfPlace(Application application) =>

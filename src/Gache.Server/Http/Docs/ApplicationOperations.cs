@@ -23,7 +23,49 @@ internal static class ApplicationOperations
         new("memoryBytes", "integer", "its memory quota in each shard; 0 for none"),
         new("evict", "string", "its keys that may be evicted, in the form of the option --evict"),
         new("connections", "integer", "the most connections at each node; 0 for half of the node's limit"),
+        new("suspended", "boolean", "true if its passwords and its users cannot log in"),
+        new("forbid", "array", "the commands that none of its logins may run")
+        {
+            Item = new("", "string", "a command, a subcommand such as config|set, or a category such as @dangerous"),
+        },
     ];
+
+    private static readonly Field[] Chosen =
+    [
+        new("password", "string", "a password of at least 22 characters that no other login has. It replaces the present ones"),
+        new("oldPassword", "string", "a second password that is valid beside the first, during a rotation"),
+    ];
+
+    private static readonly Field OldPasswordUse = new("oldPasswordUse", "object", "the use of the older password, if it has two")
+    {
+        Fields =
+        [
+            Figure("connections", "the number of open connections that have logged in with it"),
+            new("clients", "array", "at most 32 machines that have used it since the rotation, the most recent first")
+            {
+                IsRequired = true,
+                Item = new("", "object", "a machine")
+                {
+                    Fields =
+                    [
+                        new("address", "string", "its IP address") { IsRequired = true },
+                        Figure("connections", "the number of its open connections with that password"),
+                        Figure("idleSeconds", "the time since it last sent the password; 0 while it has a connection"),
+                    ],
+                },
+            },
+            new("silentNodes", "array", "the nodes that have not answered, and may have further clients")
+            {
+                IsRequired = true, Item = new("", "string", "an API address"),
+            },
+        ],
+    };
+
+    private static readonly Parameter OnlyAdds = new(
+        "If-None-Match", Place.Header, "string", "with *, an application that exists with other options or passwords is not changed")
+    {
+        Example = "*",
+    };
 
     private static readonly Field Spread = new("spread", "boolean", "true if its keys are spread over all shards. It cannot be changed");
 
@@ -39,6 +81,7 @@ internal static class ApplicationOperations
 
     private static readonly Field[] Figures =
     [
+        OldPasswordUse,
         Figure("keys", "the number of its keys"),
         Figure("usedBytes", "the memory of its keys, counted once for each shard"),
         Figure("usedBytesOfFullestShard", "the memory of its keys in the shard that has the most"),
@@ -71,16 +114,24 @@ internal static class ApplicationOperations
                 IsRequired = true, Item = new("", "object", "an application") { Fields = [.. Stored, .. Figures] },
             }))],
             [ParameterUnknown], "-K op.curl ADDRESS/apps"),
-        new("PUT", One, Rights.Admin, Apps.No, Group, "Add an application")
+        .. Operations.Read(One, Rights.Observe, Apps.No, Group, "Show an application with its figures", [Name],
+            [new(200, "the application", new Content(Json, "the application", [.. Stored, .. Figures]))],
+            [ParameterUnknown, BodyMalformed, UserUnknown], "-K op.curl ADDRESS/apps/billing"),
+        new("PUT", One, Rights.Admin, Apps.No, Group, "Add an application, or change its options")
         {
-            Words = "An application that exists keeps its password, and the options that you leave out.",
-            Parameters = [Name],
-            Body = new Content(Json, "the options", [.. Options, Spread])
+            Words = "An application that exists gets the given options. It keeps the others, and its passwords unless you give one.",
+            Parameters = [Name, OnlyAdds],
+            Body = new Content(Json, "the options", [.. Options, Spread, .. Chosen])
             {
-                IsRequired = false, Examples = ["""{"memoryBytes":2147483648,"evict":"cache:","connections":500,"spread":false}"""],
+                IsRequired = false,
+                Examples =
+                [
+                    """{"memoryBytes":2147483648,"evict":"cache:","connections":500,"spread":false,"suspended":false,"forbid":["keys"]}""",
+                    """{"password":"the new one of your own choice","oldPassword":"the old one of your own choice"}""",
+                ],
             },
             Answers = [Changed],
-            Problems = [.. ofAccess, PathUnknown],
+            Problems = [.. ofAccess, PathUnknown, PreconditionFailed],
             Curl = "-K op.curl -X PUT ADDRESS/apps/billing",
         },
         new("PATCH", One, Rights.Admin, Apps.No, Group, "Change an application's options or passwords")
@@ -89,15 +140,17 @@ internal static class ApplicationOperations
             Body = new Content(Json, "the changes",
             [
                 .. Options,
+                .. Chosen,
                 new("revokeOld", "boolean", "true to revoke the older of two passwords, and to end its connections"),
                 new("revokeNew", "boolean", "true to revoke the newer of two passwords, such as one whose answer was lost"),
-                new("rotate", "boolean", "true to make a second password"),
+                new("rotate", "boolean", "true to add a second password: the given one, or else a random one"),
             ])
             {
                 Examples =
                 [
                     """{"revokeOld":true,"rotate":true}""", """{"memoryBytes":0,"evict":"none","connections":0}""",
-                    """{"revokeNew":true}""",
+                    """{"revokeNew":true}""", """{"suspended":true,"forbid":["@dangerous"]}""",
+                    """{"password":"the new one of your own choice","oldPassword":"the old one of your own choice"}""",
                 ],
             },
             Answers = [Changed],

@@ -238,6 +238,9 @@ internal static class Operations
         new("nopass", "boolean", "true if the user can log in with any password"),
     ];
 
+    private static readonly Field UserApplication =
+        new("app", "string", "the application that the user belongs to. Such a user has no role, and its prefixes name the keys there");
+
     private static readonly Field Keyless = new("keyless", "boolean", "true if the node runs without the cluster key");
 
     private static readonly Field Unsigned = new("unsigned", "string",
@@ -248,7 +251,7 @@ internal static class Operations
 
     private static readonly Field[] UserFields =
     [
-        new("name", "string", "the name") { IsRequired = true }, .. RightFields, .. RuleFields,
+        new("name", "string", "the name") { IsRequired = true }, UserApplication, .. RightFields, .. RuleFields,
         new("tokens", "array", "the tokens") { IsRequired = true, Item = new("", "object", "a token") { Fields = [new("id", "string", "its id") { IsRequired = true }, TokenIsPassword, TokenMade, TokenEnds] } },
     ];
 
@@ -699,9 +702,16 @@ internal static class Operations
             Words = "The user's tokens stay valid. Permissions that you leave out are revoked. "
                 + "Running requests that need a revoked permission are cancelled.",
             Parameters = [UserName],
-            Body = new Content(Json, "the permissions", RightFields) { Examples = ["""{"read":["shop/"],"write":["shop/",{"base64":"/w=="}],"observe":true,"operate":true,"admin":true}"""] },
+            Body = new Content(Json, "the permissions", [.. RightFields, UserApplication])
+            {
+                Examples =
+                [
+                    """{"read":["shop/"],"write":["shop/",{"base64":"/w=="}],"observe":true,"operate":true,"admin":true}""",
+                    """{"app":"blog","read":[""]}""",
+                ],
+            },
             Answers = [new(200, "the user has these permissions", new Content(Json, "the user", UserFields), AccessRevision)],
-            Problems = OfAccess,
+            Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X PUT -d '{\"read\":[\"shop/\"]}' ADDRESS/access/shop",
         },
         new("DELETE", "/access/{name}", Rights.Admin, Apps.No, Access, "Remove a user with its tokens")
