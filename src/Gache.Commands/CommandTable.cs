@@ -30,7 +30,7 @@ public static class CommandTable
     [
         .. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, Imports.Row, .. StoredScripts.All, .. StoredLibraries.All,
         ShardFlushCommand.CheckRow, ShardFlushCommand.QueuedRow,
-        .. StoredCatalog.All, SearchPart.Row, DocumentRemoval.Row, HashAddition.Row,
+        .. StoredCatalog.All, .. SearchPart.Command.Rows, .. DocumentRemoval.Command.Rows, HashAddition.Row,
         .. DocumentWrite.Rows,
     ]);
 

@@ -153,8 +153,8 @@ internal sealed class RedisHost : IDisposable
     /// <summary>The cursors of aggregations that ran at this node.</summary>
     public OpenCursors SearchCursors { get; }
 
-    /// <summary>The catalog of indexes that a session has read last. It may be out of date.</summary>
-    public StoredCatalog LastCatalog { get; set; } = StoredCatalog.Empty;
+    /// <summary>The catalog that a session has read last, for each scope with indexes. It may be out of date.</summary>
+    public ConcurrentDictionary<Store.Scope, StoredCatalog> LastCatalogs { get; } = [];
 
     /// <summary>The last commands, for MONITOR.</summary>
     public MonitorFeed Monitor { get; }

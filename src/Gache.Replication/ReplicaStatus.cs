@@ -192,7 +192,7 @@ public sealed record ReplicaStatus
     public long IndexBytes { get; init; }
 
     /// <summary>The prefixes of the keys that the search indexes take.</summary>
-    public IReadOnlyList<byte[]> IndexedPrefixes { get; init; } = [];
+    public IReadOnlyDictionary<Store.Scope, byte[][]> IndexedPrefixes { get; init; } = Store.Changes.DerivedIndexes.NoPrefixes;
 
     /// <summary>The size of all data, in bytes. It exceeds <see cref="StoreBytes"/> only below feature level 11.</summary>
     public long DataBytes { get; init; }

@@ -148,7 +148,7 @@ internal sealed class StatusSource(
             ReadRoundTime = reads.QuickestRound,
             IsLoading = state.IsLoading,
             IndexBytes = store.Indexes?.Bytes ?? 0,
-            IndexedPrefixes = store.Indexes?.Prefixes ?? [],
+            IndexedPrefixes = store.Indexes?.Prefixes ?? Store.Changes.DerivedIndexes.NoPrefixes,
             MaxIndexBytes = indexSpace.LimitBytes,
             IsRebuildingIndexes = indexes.IsRebuilding,
             SnapshotIndex = core.SnapshotIndex,

@@ -210,11 +210,11 @@ public sealed partial class KeyValueStore
 
     /// <summary>Returns the size of one application.</summary>
     public ApplicationSize SizeOf(Scope application) =>
-        new(table.Applications.Of(application.Application), DatabaseSizes(application.Application));
+        new(QuotaBytesOf(application.Application), DatabaseSizes(application.Application));
 
-    /// <summary>Returns the sizes of the applications that have keys, by their ids.</summary>
-    public IReadOnlyDictionary<int, ApplicationSize> ApplicationSizes() => table.Applications.Ids.Any()
-        ? table.Applications.Ids.ToDictionary(static id => id, id => new ApplicationSize(table.Applications.Of(id), DatabaseSizes(id)))
+    /// <summary>Returns the sizes of the applications that have keys or indexes, by their ids.</summary>
+    public IReadOnlyDictionary<int, ApplicationSize> ApplicationSizes() => ApplicationIds.Any()
+        ? ApplicationIds.ToDictionary(static id => id, id => new ApplicationSize(QuotaBytesOf(id), DatabaseSizes(id)))
         : ApplicationSize.None;
 
     private bool MayScan(int slot, SlotSet? without) =>

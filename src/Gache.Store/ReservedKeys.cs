@@ -36,8 +36,11 @@ public static class ReservedKeys
     /// <summary>The beginning of <see cref="IndexCatalog"/>, and of its copies in other shards.</summary>
     public static ReadOnlySpan<byte> Indexes => "\0gache/indexes/"u8;
 
-    /// <summary>The key that holds the definitions of all search indexes. It exists only while there are some.</summary>
+    /// <summary>The key that holds the definitions of the ordinary users' search indexes. It exists only while there are some.</summary>
     public static ReadOnlySpan<byte> IndexCatalog => "\0gache/indexes/{catalog}"u8;
+
+    /// <summary>The beginning of the catalogs of applications. See <see cref="Slots.CatalogKeys"/>.</summary>
+    public static ReadOnlySpan<byte> ApplicationIndexes => "\0gache/search/"u8;
 
     /// <summary>A command on <see cref="Access"/> up to this size is accepted even when memory or disk space is short.</summary>
     public const int MaxFreeBytes = 513 * 1024;

@@ -84,7 +84,7 @@ public sealed class ColdWalkTests : IDisposable
         ShardIndexes.AttachTo(Store, new() { Failed = static bug => Assert.Fail(bug.ToString()) });
         Fill(write, Documents);
         Store.Pager.BudgetBytes = BudgetBytes - (1 << 20);
-        keys.Run(OneIndex.Replacing(StoredCatalog.Empty.Version).Args);
+        keys.Run(OneIndex.Replacing(Scope.Ordinary, StoredCatalog.Empty.Version).Args);
         (Store.WaitsInApply, long reads, long blockingReads, int waits) = (false, Store.Pager.ReadCount, Store.Pager.BlockingReads, 0);
 
         do
@@ -112,7 +112,7 @@ public sealed class ColdWalkTests : IDisposable
             var applied = new AppliedKeys(Store);
             applied.Begin(keys.Now);
             applied.BeginCommand(slot: 0, outdated: null);
-            new CommandCall([SearchPart.Asking(SlotSet.All, OneIndex, Split(query))]) { Options = new(false, 1 << 20, 1 << 20) }
+            new CommandCall([SearchPart.Asking(Scope.Ordinary, SlotSet.All, OneIndex, Split(query))]) { Options = new(false, 1 << 20, 1 << 20) }
                 .Execute(new CommandContext(applied, ReplyBuffer.Unbudgeted(applied, 1 << 20)) { Search = search });
             while (search.RunSlice(PendingSearch.DefaultFirstUnits)) EndStep(search.Awaited);
             return Encoding.Latin1.GetString(SearchPart.Read(search.Finish()).Results.Span);

@@ -35,7 +35,7 @@ public sealed class ShardIndexesTests : IDisposable
         Assert.All(Enumerable.Range(0, Documents), i => Assert.Contains($"key{i}", Search(i), StringComparison.Ordinal));
         Assert.True(keys.Store.Bytes > before + (50 * Documents));
 
-        keys.Run(StoredCatalog.Empty.Replacing(OneIndex.Version).Args);
+        keys.Run(StoredCatalog.Empty.Replacing(Scope.Ordinary, OneIndex.Version).Args);
         Finish(limitBytes: 1 << 30);
         Assert.Equal(0, keys.Store.Indexes.Bytes);
     }
@@ -134,7 +134,7 @@ public sealed class ShardIndexesTests : IDisposable
         Dictionary<string, bool> isHash = [];
         for (int i = 0; i < 600; i++) Change(i, toHash: i % 10 > 0);
         keys.Ask("HSET other t x");
-        keys.Run(catalog.Replacing(StoredCatalog.Empty.Version).Args);
+        keys.Run(catalog.Replacing(Scope.Ordinary, StoredCatalog.Empty.Version).Args);
         DerivedIndexes indexes = keys.Store.Indexes!;
         int answersOfBuild = 0;
         do
@@ -222,7 +222,7 @@ public sealed class ShardIndexesTests : IDisposable
     public void The_entry_that_flushes_database_0_drops_the_catalog(uint level, int database, bool isQueued, bool drops)
     {
         using var own = new TestKeys(level) { IsLong = true };
-        own.Run(OneIndex.Replacing(StoredCatalog.Empty.Version).Args);
+        own.Run(OneIndex.Replacing(Scope.Ordinary, StoredCatalog.Empty.Version).Args);
         own.Play("SET a 1 => +OK");
         var flush = new DatabaseFlush(database, database, SlotSet.All);
         (CommandEnd end, string reply) = own.Run((isQueued ? ShardFlushCommand.QueuedOf(flush) : ShardFlushCommand.Of(flush)).Args);
@@ -239,7 +239,7 @@ public sealed class ShardIndexesTests : IDisposable
         Assert.Null(deletions.BegunBy(keys.LastEntry));
         foreach (bool isFirst in (bool[])[true, false])
         {
-            keys.Run(DocumentRemoval.Of(OneIndex.Catalog.Indexes[0], [], ScanPosition.Start).Args);
+            keys.Run(DocumentRemoval.Of(Scope.Ordinary, OneIndex.Catalog.Indexes[0], [], ScanPosition.Start).Args);
             Assert.True(keys.LoggedBytes > 0);
             Assert.Equal(isFirst, deletions.BegunBy(keys.LastEntry) is not null);
         }
@@ -248,7 +248,7 @@ public sealed class ShardIndexesTests : IDisposable
     private (LiveIndex Index, IndexQuery Query) Open(StoredCatalog catalog, string command)
     {
         IndexQuery query = IndexQuery.Parse(Split(command), catalog.Catalog, out _)!;
-        return (((ShardIndexes)keys.Store.Indexes!).Find(query.Index)!, query);
+        return (((ShardIndexes)keys.Store.Indexes!).Of(Scope.Ordinary)!.Find(query.Index)!, query);
     }
 
     private static byte[][] Split(string line) => [.. line.Split(' ').Select(Encoding.ASCII.GetBytes)];
@@ -258,7 +258,7 @@ public sealed class ShardIndexesTests : IDisposable
     {
         ShardIndexes.AttachTo(keys.Store, options);
         for (int i = 0; i < Documents; i++) keys.Ask($"HSET key{i} t v{i}");
-        keys.Run(OneIndex.Replacing(StoredCatalog.Empty.Version).Args);
+        keys.Run(OneIndex.Replacing(Scope.Ordinary, StoredCatalog.Empty.Version).Args);
         return keys.Store.Bytes;
     }
 
@@ -270,5 +270,5 @@ public sealed class ShardIndexesTests : IDisposable
     }
 
     private string Search(int tag) =>
-        keys.Run(SearchPart.Asking(SlotSet.All, OneIndex, Split($"FT.SEARCH i @t:{{v{tag}}} NOCONTENT")).Args).Reply;
+        keys.Run(SearchPart.Asking(Scope.Ordinary, SlotSet.All, OneIndex, Split($"FT.SEARCH i @t:{{v{tag}}} NOCONTENT")).Args).Reply;
 }

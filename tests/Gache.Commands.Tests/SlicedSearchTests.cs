@@ -21,7 +21,7 @@ public sealed class SlicedSearchTests : IDisposable
     public SlicedSearchTests()
     {
         ShardIndexes.AttachTo(keys.Store, new());
-        keys.Run(OneIndex.Replacing(StoredCatalog.Empty.Version).Args);
+        keys.Run(OneIndex.Replacing(Scope.Ordinary, StoredCatalog.Empty.Version).Args);
         for (int i = 0; i < Documents; i++) keys.Ask($"HSET k{i} t x m {i} pad {new string('p', i % 2 * 3_000)}p");
         keys.Play("PEXPIRE k8 50 => :1 | PEXPIRE k9 50 => :1 | HPEXPIRE k7 50 FIELDS 1 m => *1 :1");
         UpdateIndex();
@@ -90,7 +90,7 @@ public sealed class SlicedSearchTests : IDisposable
         var applied = new AppliedKeys(keys.Store);
         applied.Begin(keys.Now);
         applied.BeginCommand(slot: 0, outdated: null);
-        var call = new CommandCall([SearchPart.Asking(SlotSet.All, OneIndex, Split(query))]) { Options = new(false, 1 << 20, 1 << 20) };
+        var call = new CommandCall([SearchPart.Asking(Scope.Ordinary, SlotSet.All, OneIndex, Split(query))]) { Options = new(false, 1 << 20, 1 << 20) };
         call.Execute(new CommandContext(applied, ReplyBuffer.Unbudgeted(applied, 1 << 20)) { Search = search });
         Assert.NotNull(search.Open);
         return search;

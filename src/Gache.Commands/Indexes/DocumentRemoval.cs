@@ -1,5 +1,4 @@
 using System.IO.Hashing;
-using Gache.Commands.Scripts;
 using Gache.Search;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -18,12 +17,12 @@ public static class DocumentRemoval
     private const int DefinitionAt = 4;
     private const int KeysOfSlice = 256;
 
-    /// <summary>The row. Its arguments are a slot, the last key in it, a prefix, and the index's <c>FT.CREATE</c>.</summary>
-    internal static CommandRow Row { get; } = StoredCatalog.Row("INDEX.REMOVE", -(DefinitionAt + 1), KeyAccess.Write, Remove);
+    /// <summary>The command. Its arguments are a slot, the last key in it, a prefix, and the index's <c>FT.CREATE</c>.</summary>
+    internal static IndexCommand Command { get; } = new("INDEX.REMOVE", -(DefinitionAt + 1), KeyAccess.Write, Remove);
 
     /// <summary>Returns the command that removes the next documents of an index under one of its prefixes.</summary>
-    public static Invocation Of(IndexDefinition index, byte[] prefix, ScanPosition from) =>
-        StoredScripts.Of(Row, [StoredCatalog.BytesOf(from.Slot), from.After, prefix, .. index.Arguments]);
+    public static Invocation Of(Scope scope, IndexDefinition index, byte[] prefix, ScanPosition from) =>
+        Command.For(scope, scope.Slot ?? from.Slot, [from.After, prefix, .. index.Arguments]);
 
     /// <summary>Returns the position of the next slice, and the number of removed keys.</summary>
     public static (ScanPosition Next, long Removed) ReadReply(ReadOnlyMemory<byte> reply)
@@ -36,16 +35,18 @@ public static class DocumentRemoval
     {
         KeyValueStore store = ((AppliedKeys)context.Stored).ReachAllSlots(out SlotSet? outdated);
         var from = new ScanPosition(StoredCatalog.SlotOf(args), args[2]);
-        var query = new ScanQuery(args[3], from, Slot.Count - 1, KeysOfSlice, ScanQuery.MaxBytesOfPage, WithValues: false);
+        var documents = new StoredDocuments(store, context.Scope);
+        (byte[] prefix, int lastSlot) = (documents.StoredPrefixOf(args.Span(3)), documents.OnlySlot ?? Slot.Count - 1);
+        var query = new ScanQuery(prefix, from, lastSlot, KeysOfSlice, ScanQuery.MaxBytesOfPage, WithValues: false);
         ScanPage page = store.Scan(query with { Without = outdated });
-        ScanPosition next = page.Next;
+        ScanPosition next = page.Next.Slot > lastSlot ? ScanPosition.End : page.Next;
         IndexDefinition definition = Catalog.Empty.Change(args.From(DefinitionAt).ToArrays()).Index!;
-        (var index, var documents, long removed) = (new SearchIndex(definition), new StoredDocuments(store), 0);
+        (var index, long removed) = (new SearchIndex(definition), 0);
         foreach (ScannedKey found in page.Keys)
         {
             byte[] name = [.. Databases.NameOf(found.Key.Span)];
             long workLeft = context.Stored.WorkLeft;
-            bool isIndexed = !ReservedKeys.IsReserved(found.Key.Span) && index.Accepts(name, documents, ref workLeft);
+            bool isIndexed = documents.Has(found.Key.Span) && index.Accepts(name, documents, ref workLeft);
             context.Stored.Spend(context.Stored.WorkLeft - workLeft);
             if (context.Stored.IsRefused) return;
             if (isIndexed && context.Keys.Delete(name)) removed++;
@@ -54,7 +55,7 @@ public static class DocumentRemoval
             break;
         }
 
-        (context.Stored as Rehearsal)?.NoteDroppedIndex(XxHash32.HashToUInt32(definition.Name));
+        (context.Stored as Rehearsal)?.NoteDroppedIndex(XxHash32.HashToUInt32(definition.Name, seed: context.Keys.Database));
         context.Reply.Array(3);
         context.Reply.Bulk(StoredCatalog.BytesOf(next.Slot));
         context.Reply.Bulk(next.After.Span);

@@ -17,6 +17,9 @@ internal sealed class LiveIndex
     /// <summary>About 25 ms, or half a megabyte of text. A larger document could take so long that an election begins.</summary>
     private const int MaxWorkInStep = 64 << 20;
 
+    /// <summary>A large slot may have one dirty key for so many documents. That adds at most a tenth to the index's memory.</summary>
+    private const int DocumentsOfDirtyKey = 8;
+
     private const int BytesOfDirtyKey = 96;
     private const int KeptDirtyKeys = 1_024;
     private const int KeysOfPage = 64;
@@ -36,7 +39,7 @@ internal sealed class LiveIndex
     private readonly HashSet<ReadOnlyMemory<byte>> large = new(ByteKeys.Instance);
     private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly WaitingKeys waiting = new(); // the index has none of them
-    private readonly byte[][] prefixes; // in byte order, and none begins with another
+    private readonly byte[][] prefixes; // of the stored keys, in byte order, and none begins with another
     private readonly SlotSet unscanned = new(); // these slots may have keys that are neither indexed nor waiting
     private SlotSet unswept = new(); // it may have keys of these slots that the store lacks
     private (ScanPosition Position, int Prefix)? scan;
@@ -52,14 +55,16 @@ internal sealed class LiveIndex
     {
         (Definition, Index, this.store, this.documents) = (definition, new SearchIndex(definition), store, documents);
         var hash = new XxHash3();
+        if (documents.Scope.IsApplication) hash.Append(CatalogKeys.PrefixOf(documents.Scope));
         foreach (byte[] argument in definition.Arguments) hash.Append([.. StoredCatalog.BytesOf(argument.Length), .. argument]);
         Hash = hash.GetCurrentHashAsUInt64();
         List<byte[]> distinct = [];
         foreach (byte[] prefix in definition.Prefixes.Order(Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b))))
             if (distinct.Count == 0 || !prefix.AsSpan().StartsWith(distinct[^1])) distinct.Add(prefix);
-        prefixes = [.. distinct];
-        for (int slot = 0; slot < Slot.Count; slot++)
-            if (store.KeyCountOf(slot) > 0 && store.KeyCountOf(slot, database: 0) > 0) unscanned.Add(slot);
+        prefixes = [.. distinct.Select(prefix => documents.StoredPrefixOf(prefix))];
+        lastScanned = documents.OnlySlot ?? 0;
+        for (int slot = lastScanned; slot <= (documents.OnlySlot ?? Slot.Count - 1); slot++)
+            if (documents.KeyCountOf(slot) > 0) unscanned.Add(slot);
     }
 
     /// <summary>The definition.</summary>
@@ -67,6 +72,9 @@ internal sealed class LiveIndex
 
     /// <summary>Names the definition in the shard's list of allowed indexes. That makes it a format.</summary>
     public ulong Hash { get; }
+
+    /// <summary>The owner.</summary>
+    public Scope Scope => documents.Scope;
 
     /// <summary>The type of the keys.</summary>
     public ValueKind Kind => Definition.IsOnJson ? ValueKind.Json : ValueKind.Hash;
@@ -115,12 +123,12 @@ internal sealed class LiveIndex
         if (sweep?.Slots.Overlaps(slots) is true || (scan is { } scanning && slots.Contains(scanning.Position.Slot))) return false;
         bool isBuilt = large.Count == 0 && !waiting.AreIn(slots);
         if (!isBuilt && (!query.RunsDuringBuild || large.Any(name => Index.Contains(name.Span)))) return false; // it may be deleted
-        return !mayExpire || store.TryReadAt(now, prefixes, Kind);
+        return !mayExpire || store.TryReadAt(now, prefixes, Kind, documents.OnlySlot);
     }
 
     /// <summary>Returns the number of keys in these slots that are not indexed yet. Ask after <see cref="IsReadyFor"/>.</summary>
     public long WaitingIn(SlotSet slots) =>
-        waiting.CountIn(slots) + large.Count(name => slots.Contains(StoredDocuments.SlotOf(name.Span)));
+        waiting.CountIn(slots) + large.Count(name => slots.Contains(documents.SlotOf(name.Span)));
 
     /// <summary>Marks a changed key as dirty. Returns the memory that this takes, in bytes.</summary>
     public int MarkDirty(int slot, byte[] name)
@@ -131,6 +139,10 @@ internal sealed class LiveIndex
         DirtyBytes += BytesOfDirtyKey + name.Length;
         return BytesOfDirtyKey + name.Length;
     }
+
+    /// <summary>Returns true if it takes far longer to index a slot again than to index the dirty keys.</summary>
+    public bool IsLargeSlot(int slot) =>
+        Math.Min(documents.KeyCountOf(slot), Index.DocumentCount + waiting.Count) / DocumentsOfDirtyKey > dirtyKeys.Count;
 
     /// <summary>Marks a slot whose keys may have been added or changed.</summary>
     public void MarkAdded(int slot) => unscanned.Add(slot);
@@ -207,8 +219,9 @@ internal sealed class LiveIndex
             if (++count == expected.Length) break;
         }
 
-        store.Expect(expected.AsSpan(0, count), slots[..count]);
         Index.Expect(expected.AsSpan(0, count));
+        for (int i = 0; i < count; i++) expected[i] = documents.StoredKeyOf(expected[i]);
+        store.Expect(expected.AsSpan(0, count), slots[..count]);
     }
 
     private IEnumerable<ReadOnlyMemory<byte>> DirtyNames() => dirtyKeys.Select(static key => (ReadOnlyMemory<byte>)key.Name);
@@ -240,7 +253,7 @@ internal sealed class LiveIndex
     {
         if (large.Count > 0) large.Remove(name.ToArray());
         long work = Index.Update(name, documents, maxWork);
-        waiting.Remove(name);
+        if (waiting.Count > 0) waiting.Remove(documents.SlotOf(name), name);
         mayExpire |= documents.Expires;
         if (work > maxWork) large.Add(name.ToArray());
         left -= WorkOfDocument + work + TakeColdWork();
@@ -292,13 +305,13 @@ internal sealed class LiveIndex
         {
             left -= WorkOfListedKey;
             ReadOnlySpan<byte> name = Databases.NameOf(found.Key.Span);
-            if (ReservedKeys.IsReserved(found.Key.Span) || found.Collection?.Kind != Kind) continue;
+            if (!documents.Has(found.Key.Span) || found.Collection?.Kind != Kind) continue;
             mayExpire |= found.ExpiresInMilliseconds is not null;
 
             // A key is either indexed or waiting, so that it counts once. The empty name would break the order of the waiting ones.
-            bool isKnown = name.IsEmpty || Index.Contains(name) || (large.Count > 0 && large.Contains(found.Key));
+            bool isKnown = name.IsEmpty || Index.Contains(name) || (large.Count > 0 && large.Contains(found.Key[^name.Length..]));
             if (isKnown) Update(name, MaxWorkInStep, ref left);
-            else names.Add(found.Key);
+            else names.Add(found.Key[^name.Length..]);
             if (!isKnown || left > 0) continue;
             stop = new ScanPosition(from.Slot, found.Key);
             break;
@@ -328,7 +341,7 @@ internal sealed class LiveIndex
         return sweep is null || left <= 0;
     }
 
-    private bool IsIn(SlotSet slots, int id) => Index.Has(id) && slots.Contains(StoredDocuments.SlotOf(Index.KeyOf(id)));
+    private bool IsIn(SlotSet slots, int id) => Index.Has(id) && slots.Contains(documents.SlotOf(Index.KeyOf(id)));
 
     private IEnumerable<ReadOnlyMemory<byte>> NamesIn(SlotSet slots, int firstId)
     {

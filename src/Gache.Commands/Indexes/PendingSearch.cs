@@ -95,7 +95,8 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
         }
 
         (slots, untoldChanges, waitingKeys) = (wanted, store.UntoldChanges, index.WaitingIn(wanted));
-        (documents, pager) = (new StoredDocuments(store, isOfSearch: true) { Visible = hidesOthers ? wanted : null }, store.Pager);
+        documents = new StoredDocuments(store, index.Scope, isOfSearch: true) { Visible = hidesOthers ? wanted : null };
+        pager = store.Pager;
         search.Begin(documents, isOnlyPart: wanted.Count == Slot.Count, firstUnits);
         if (search is { Next: SearchStep.Finish, HeldBytes: <= MaxBytesInStep, Fault: null }) return Finish();
         if (search.IsReading) Follow(store);
@@ -118,7 +119,7 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
     {
         using PagerMode waiting = pager!.Wait();
         if (!search!.IsReading || !IsReadable()) StopFollowing();
-        else if (!ReservedKeys.IsReserved(key) && !Planted.Is(PlantedFault.SearchSeesLaterWrite))
+        else if (documents!.Has(key) && !Planted.Is(PlantedFault.SearchSeesLaterWrite))
             search.BeforeChange(Databases.NameOf(key));
     }
 

@@ -1,4 +1,3 @@
-using Gache.Commands.Scripts;
 using Gache.Primitives;
 using Gache.Search;
 using Gache.Store;
@@ -29,17 +28,21 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
 {
     private const int QueryAt = 4;
 
-    /// <summary>The row. Its arguments are a slot, the catalog's version, the wanted slots, and the client's command.</summary>
-    public static CommandRow Row { get; } = StoredCatalog.Row("INDEX.SEARCH", -(QueryAt + 2), KeyAccess.Read, Execute);
+    /// <summary>The command. Its arguments are a slot, the catalog's version, the wanted slots, and the client's command.</summary>
+    internal static IndexCommand Command { get; } = new("INDEX.SEARCH", -(QueryAt + 2), KeyAccess.Read, Execute);
 
     /// <summary>Stands before the client's command. A node of 0.8.0 leaves it out until it has caught up with its shard.</summary>
     private static byte[] ByRevision { get; } = [.. "BYREVISION"u8];
 
+    /// <summary>Returns true for the row of the command.</summary>
+    public static bool IsCommand(CommandRow row) => Command.Has(row);
+
     /// <summary>Returns the command for the shard of the first wanted slot.</summary>
-    public static Invocation Asking(SlotSet wanted, StoredCatalog catalog, byte[][] query)
+    /// <remarks>A scope in one slot wants all slots. The shard of its slot answers for them, because the others have no key of it.</remarks>
+    public static Invocation Asking(Scope scope, SlotSet wanted, StoredCatalog catalog, byte[][] query)
     {
-        byte[][] head = [StoredCatalog.BytesOf(wanted.Slots.First()), StoredCatalog.BytesOf(catalog.Version), wanted.ToBits()];
-        return StoredScripts.Of(Row, [.. head, ByRevision, .. query]);
+        int slot = scope.Slot ?? wanted.Slots.First();
+        return Command.For(scope, slot, [StoredCatalog.BytesOf(catalog.Version), wanted.ToBits(), ByRevision, .. query]);
     }
 
     /// <summary>Reads a reply that is no error.</summary>
@@ -62,20 +65,22 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
         var indexes = (ShardIndexes)store.Indexes!;
         if (keys.IsRefused) return;
         indexes.Work(IndexWork.Keys);
-        if (indexes.Version != StoredCatalog.NumberOf(args.Span(2)))
+        Scope scope = context.Scope;
+        if (indexes.Of(scope) is not { } own || own.Version != StoredCatalog.NumberOf(args.Span(2)))
         {
             context.Reply.Number((int)PartOutcome.OtherCatalog);
             return;
         }
 
         var slots = SlotSet.FromBits(args.Span(3));
-        if (indexes.Served.Count < Slot.Count) slots = slots.Except(indexes.Served.Complement());
-        if (outdated is { Count: > 0 }) slots = slots.Except(outdated);
+        bool isSpread = scope.Slot is null; // otherwise the command has checked the one slot
+        if (isSpread && indexes.Served.Count < Slot.Count) slots = slots.Except(indexes.Served.Complement());
+        if (isSpread && outdated is { Count: > 0 }) slots = slots.Except(outdated);
         string? error = null;
         bool byRevision = args.Is(QueryAt, ByRevision);
-        query ??= IndexQuery.Parse(args.From(byRevision ? QueryAt + 1 : QueryAt).ToArrays(), indexes.Catalog, out error, byRevision);
+        query ??= IndexQuery.Parse(args.From(byRevision ? QueryAt + 1 : QueryAt).ToArrays(), own.Catalog, out error, byRevision);
         if (query is null) context.Fail(error!);
-        else if (indexes.Find(query.Index) is not { } index) context.Fail(indexes.ErrorOf(query.Index));
+        else if (own.Find(query.Index) is not { } index) context.Fail(own.ErrorOf(query.Index));
         else if (index.IsReadyFor(query, slots, keys.Now) && Search(context, store, query, index, slots) is { } reply)
             context.Reply.Raw(reply);
         else

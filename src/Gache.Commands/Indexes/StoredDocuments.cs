@@ -9,10 +9,12 @@ using Gache.Store.Slots;
 
 namespace Gache.Commands.Indexes;
 
-/// <summary>Shows the hashes and JSON documents of a store to its indexes. Keys of slots that it does not serve are missing.</summary>
+/// <summary>Shows the hashes and JSON documents in database 0 of a scope to its indexes, under the names that its clients use.</summary>
+/// <remarks>So no index has a hidden prefix. Keys of slots that the store does not serve are missing.</remarks>
 /// <param name="store">The store.</param>
+/// <param name="scope">The owner of the documents.</param>
 /// <param name="isOfSearch">True to show each key until it is deleted. A search goes by the time and the slots of its start.</param>
-internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = false) : IDocuments
+internal sealed class StoredDocuments(KeyValueStore store, Scope scope, bool isOfSearch = false) : IDocuments
 {
     /// <summary>No part could hold more of one hash.</summary>
     private const int MaxReadBytes = 64 << 20;
@@ -23,12 +25,21 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
     private const int LoadedBytes = 1 << 20;
 
     private readonly AppliedKeys keys = isOfSearch ? new UnexpiringKeys(store) : new AppliedKeys(store);
-    private readonly ByteWriter name = new();
+    private readonly int database = scope.DatabaseOf(0);
+    private readonly byte[] prefix = [.. Databases.PrefixOf(scope.DatabaseOf(0))];
+    private readonly ByteWriter openedKey = new();
+    private readonly ByteWriter otherKey = new();
     private ReadOnlyMemory<byte> key;
     private int slot;
     private Loads loads;
     private long loadedBytes;
     private Collection? items; // of the present hash, unless it is packed
+
+    /// <summary>The owner of the documents.</summary>
+    public Scope Scope => scope;
+
+    /// <summary>The slot of all documents; null if they are spread.</summary>
+    public int? OnlySlot { get; } = scope.Slot;
 
     /// <summary>The slots whose documents a search may find; null for all.</summary>
     public SlotSet? Visible { get; init; }
@@ -55,8 +66,20 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
     /// <inheritdoc/>
     public ReadOnlySpan<byte> Json => Find().Document;
 
-    /// <summary>Returns the slot of a name in database 0.</summary>
-    public static int SlotOf(ReadOnlySpan<byte> name) => name.IsEmpty ? Databases.SlotOf(0, default) : Slot.Of(name);
+    /// <summary>Returns the slot of a name.</summary>
+    public int SlotOf(ReadOnlySpan<byte> name) => OnlySlot ?? Slot.Of(KeyOf(name));
+
+    /// <summary>Returns true if a stored key is in the database of the documents.</summary>
+    public bool Has(ReadOnlySpan<byte> storedKey) => Databases.Of(storedKey) == database;
+
+    /// <summary>Returns the number of keys that this database has in a slot.</summary>
+    public long KeyCountOf(int inSlot) => store.KeyCountOf(inSlot) == 0 ? 0 : store.KeyCountOf(inSlot, database);
+
+    /// <summary>Returns the prefix of the stored keys whose names have a prefix.</summary>
+    public byte[] StoredPrefixOf(ReadOnlySpan<byte> ofNames) => [.. prefix, .. ofNames];
+
+    /// <summary>Returns the stored key of a name. It may be the name's own memory.</summary>
+    public ReadOnlyMemory<byte> StoredKeyOf(ReadOnlyMemory<byte> name) => Databases.KeyOf(database, name);
 
     /// <inheritdoc/>
     public bool IsHidden(ReadOnlySpan<byte> key) => Visible?.Contains(SlotOf(key)) is false;
@@ -71,16 +94,16 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
     public bool Load(ReadOnlySpan<byte> key)
     {
         bool isServed = isOfSearch || store.IsServed(SlotOf(key));
-        if (isServed) loadedBytes += store.LoadDocument(key.IsEmpty ? Databases.KeyOf(0, default).Span : key, ref loads);
+        if (isServed) loadedBytes += store.LoadDocument(KeyOf(key), ref loads);
         return loadedBytes < LoadedBytes && !loads.IsCut;
     }
 
     /// <inheritdoc/>
     public bool TryOpen(ReadOnlySpan<byte> key, bool asJson)
     {
-        name.Clear();
-        name.WriteBytes(key);
-        (this.key, slot) = (Databases.KeyOf(0, name.WrittenMemory), SlotOf(key));
+        openedKey.Clear();
+        openedKey.WriteBytes(KeyOf(key));
+        (this.key, slot) = (openedKey.WrittenMemory, OnlySlot ?? Slot.Of(openedKey.Written));
         (items, Expires) = (null, false);
         if (!TryFind(out ValueRef value)) return false;
         CollectionHead? head = value.Head;
@@ -124,6 +147,16 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
         }
 
         void Add(ReadOnlySpan<byte> field, ReadOnlySpan<byte> value) => fields.Add(new([.. field], [.. value]));
+    }
+
+    /// <summary>Returns the stored key of a name, without an allocation. It is valid until the next call.</summary>
+    private ReadOnlySpan<byte> KeyOf(ReadOnlySpan<byte> name)
+    {
+        if (prefix.Length == 0) return name.IsEmpty ? Databases.KeyOf(database, default).Span : name;
+        otherKey.Clear();
+        otherKey.WriteBytes(prefix);
+        otherKey.WriteBytes(name);
+        return otherKey.Written;
     }
 
     private ValueRef Find()

@@ -65,10 +65,8 @@ internal sealed class WaitingKeys
     }
 
     /// <summary>Removes a key, if it is here.</summary>
-    public void Remove(ReadOnlySpan<byte> name)
+    public void Remove(int slot, ReadOnlySpan<byte> name)
     {
-        if (Count == 0) return;
-        int slot = StoredDocuments.SlotOf(name);
         if (!bySlot.TryGetValue(slot, out SlotKeys? keys) || !keys.TryRemove(name)) return;
         Count--;
         if (keys.Count == 0) Forget(slot);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Commands.Indexes;
+using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
@@ -62,7 +63,7 @@ public static class ShardFlushCommand
         var keys = (Rehearsal)context.Stored;
         FlushEnd end = keys.Flush(DatabaseFlush.Parse(args.Span(1))!, out DatabaseFlush own, out long count);
         bool dropsIndexes = StoredCatalog.IsDroppedBy(own) && keys.ReachAllSlots(out _).FeatureLevel >= FeatureGates.FlushDropsIndexes;
-        if (dropsIndexes) StoredCatalog.Drop(context);
+        if (dropsIndexes) StoredCatalog.Drop(context, Scope.OfDatabase(own.First));
         Reply(context, own, end == FlushEnd.NotDone ? null : count, isSweeping: end == FlushEnd.Deferred, dropsIndexes);
     }
 
@@ -72,7 +73,7 @@ public static class ShardFlushCommand
         if (keys.ReachAllSlots(out _).FeatureLevel < FeatureGates.FlushInTransaction) context.Refuse(NeedsUpgrade);
         else if (flush.Slots.Except(keys.ServedSlots()).Count > 0) context.Refuse(SpansShards);
         else context.Reply.Number(keys.FlushInTransaction(flush));
-        if (!keys.IsRefused && StoredCatalog.IsDroppedBy(flush)) StoredCatalog.Drop(context);
+        if (!keys.IsRefused && StoredCatalog.IsDroppedBy(flush)) StoredCatalog.Drop(context, Scope.OfDatabase(flush.First));
     }
 
     private static void Check(CommandContext context, in RespArgs args)

@@ -155,6 +155,7 @@ internal sealed class ApplicationChanges(
         .. Enumerable.Range(0, Databases.Count).Select(number => Databases.PrefixOf(scope.DatabaseOf(number)).ToArray()),
         Store.Migration.UnfinishedImports.PrefixOf(scope),
         CodeKeys.PrefixOf(scope),
+        CatalogKeys.PrefixOf(scope),
     ];
 
     /// <summary>Returns true if the setting would still fit during the removal of all applications, so that none is refused.</summary>

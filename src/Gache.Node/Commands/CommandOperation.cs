@@ -29,7 +29,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     public CommandDeadline? Deadline { get; set; }
 
     /// <summary>The turns of its session; null if it has none, and for a search, whose slices alternate at the replica (P18).</summary>
-    public ClientTurns? Turns => ReferenceEquals(Command.Row, SearchPart.Row) ? null : Deadline?.Turns;
+    public ClientTurns? Turns => SearchPart.IsCommand(Command.Row) ? null : Deadline?.Turns;
 
     /// <summary>The turn that the runner holds for its request at this node's shard. An attempt at that shard's leader uses it.</summary>
     public Turn Turn { get; set; }

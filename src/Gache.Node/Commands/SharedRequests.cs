@@ -70,15 +70,16 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
     }
 
     /// <summary>Returns true if a call may write a hash or a document with one of the prefixes.</summary>
-    private static bool MayWaitForIndexes(CommandCall call, IReadOnlyList<byte[]> prefixes)
+    private static bool MayWaitForIndexes(CommandCall call, IReadOnlyDictionary<Store.Scope, byte[][]> indexed)
     {
-        for (int i = 0; prefixes.Count > 0 && i < call.Commands.Count; i++)
+        for (int i = 0; indexed.Count > 0 && i < call.Commands.Count; i++)
         {
             (CommandRow row, RespArgs args) = call.Commands[i];
             if (row.Group is not (CommandGroup.Hashes or CommandGroup.Json or CommandGroup.Keys or CommandGroup.Scripts)) continue;
+            if (!indexed.TryGetValue(Store.Scope.OfDatabase(call.Commands[i].Database), out byte[][]? prefixes)) continue;
             foreach (int key in row.Keys.In(args))
             {
-                for (int prefix = 0; prefix < prefixes.Count; prefix++)
+                for (int prefix = 0; prefix < prefixes.Length; prefix++)
                     if (args.Span(key).StartsWith(prefixes[prefix])) return true;
             }
         }

@@ -75,7 +75,7 @@ internal static class CommandList
         Func<RedisCommand, bool>? isWanted = args.Count == 2 ? static _ => true
             : args.Count != 5 || !args.Is(2, "FILTERBY"u8) ? null
             : args.Is(3, "MODULE"u8)
-                ? one => BuiltInModules.Of(session.Host, session.Application)
+                ? one => BuiltInModules.Of(session.Host, session.Login.Scope)
                     .Any(module => module.Group == one.Group && Ascii.Equals(args.Span(4), module.Name))
             : args.Is(3, "ACLCAT"u8) ? one => CommandFlags.CategoriesOf(one).Exists(name => Ascii.EqualsIgnoreCase(args.Span(4), name))
             : args.Is(3, "PATTERN"u8) ? one => Glob.IsMatch(args.Span(4), Encoding.ASCII.GetBytes(one.Name), ignoresCase: true)

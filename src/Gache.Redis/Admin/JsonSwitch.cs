@@ -49,6 +49,9 @@ internal sealed class JsonSwitch(RedisSession session)
         return "ERR JSON stays on, because search indexes exist. FT._LIST names them, and FT.DROPINDEX removes one";
     }
 
+    private static bool IsCatalogOfApplication(ReadOnlySpan<byte> key) =>
+        CatalogKeys.ScopeOf(key) is { IsApplication: true } scope && key.SequenceEqual(CatalogKeys.OriginalOf(scope));
+
     /// <summary>Scans a database in all shards, or all but database 0 for null. The error names no key (P13).</summary>
     private async Task<RespError?> FindDocumentAsync(IShard own, int? database)
     {
@@ -63,6 +66,8 @@ internal sealed class JsonSwitch(RedisSession session)
             string holder = database is null ? "an application" : $"database {database}";
             if (page.Keys.Any(static key => key.Collection is { Kind: ValueKind.Json }))
                 return $"ERR JSON stays on, because {holder} has documents. To find them, use SCAN with TYPE ReJSON-RL";
+            if (page.Keys.Any(static key => IsCatalogOfApplication(key.Key.Span)))
+                return "ERR JSON stays on, because an application has search indexes. FT._LIST names them, and FT.DROPINDEX removes one";
             if (stop is not null) return RedisErrors.Of(stop.Declined);
             if (!session.Deadline.MayStart()) return RedisErrors.Late; // the deadline may have answered
             at = page.Position;

@@ -56,7 +56,7 @@ internal static class SearchSettings
     public static RedisCommand Command { get; } = new(
         "FT.CONFIG", CommandGroup.Search, "operation name [value]", -3, "returns (`GET`, `HELP`) or changes (`SET`) a setting of search")
     {
-        Applications = NotForApplications,
+        Applications = ForApplications,
         Later = AnswerAsync,
     };
 
@@ -83,6 +83,7 @@ internal static class SearchSettings
         else if (args.Count != (isSet ? 4 : 3)) reply.Error(CommandErrors.WrongCount("FT.CONFIG"));
         else if (!isSet) Write(found, session.Host.Live.Values, isHelp, reply);
         else if (found is not [var only]) reply.Error("Invalid option");
+        else if (session.Login.Scope.IsApplication) AnswerApplication(only.Row, args.Text(3), session.Host.Live.Values, reply);
         else if (IsObeyed(only.Row) && ErrorOfConfigSet(session) is { } forbidden)
         {
             // Libraries send the value that they expect at each start. Nothing is stored for that, so the option still counts.
@@ -94,6 +95,14 @@ internal static class SearchSettings
             var change = RespArgs.Of("CONFIG"u8.ToArray(), args[1], Encoding.ASCII.GetBytes(only.Row.Names[0]), args[3]);
             await ConfigChange.AnswerAsync(session, change, reply).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>An application changes no setting of the cluster. Tuning has no effect anyway, and libraries set it at each start.</summary>
+    private static void AnswerApplication(SettingRow row, string text, SettingValues values, RespWriter reply)
+    {
+        if (row.Read(text.Trim(), out _) is { } wrong) reply.Error($"ERR {row.Names[0]}: {wrong}");
+        else if (!IsObeyed(row) || IsInForce(row, text, values)) reply.Ok();
+        else reply.Error($"NOPERM {row.Names[0]} counts for the whole cluster. Use DIALECT or LIMIT in the query, or ask the operator");
     }
 
     private static bool IsObeyed(SettingRow row) => Array.Exists(Obeyed, one => one.Row.Id == row.Id);

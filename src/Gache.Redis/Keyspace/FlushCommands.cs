@@ -111,8 +111,8 @@ internal static class FlushCommands
         if (first == 0 && !host.Settings.AllowsRedisFlush) return (null, NotAllowed);
         if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return (null, none);
 
-        Inspected<SlotSet> slots = isOfAllShards || host.Router.Cluster is null
-            ? new Inspected<SlotSet>(SlotSet.All, null)
+        Inspected<SlotSet> slots = grant.Scope.Slot is { } only ? new Inspected<SlotSet>(SlotSet.Of(only, only), null)
+            : isOfAllShards || host.Router.Cluster is null ? new Inspected<SlotSet>(SlotSet.All, null)
             : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
         if (slots.Refusal is { } refusal) return (null, RedisErrors.Of(Declined.Of(refusal)));
         return (new CheckedFlush(new DatabaseFlush(first, last, slots.Seen!), grant, permit, own, isOfAllShards), null);
@@ -163,6 +163,7 @@ internal static class FlushCommands
     private static async Task<RespError?> DropIndexesAsync(RedisSession session, CheckedFlush flush)
     {
         if (!StoredCatalog.IsDroppedBy(flush.Wanted) || !session.Host.HasJson) return null;
+        if (session.Login.Scope.IsApplication) return null; // it can have none at that level
         return await new ClusterCatalog(session, flush.Permit).ClearAsync().ConfigureAwait(false) is { } error
             ? RedisErrors.UnknownBecause($"the keys were removed, but search indexes may remain ({error.Text})")
             : null;

@@ -83,7 +83,8 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
     {
         if (!StoredCatalog.IsDroppedBy(left)) return left;
         List<SlotSet> byShard = session.Host.Node.CatalogCopies.ByShard(left.Slots);
-        return left with { Slots = byShard.First(static slots => slots.Contains(StoredCatalog.HomeSlot)) };
+        int homeSlot = CatalogKeys.HomeSlotOf(Scope.OfDatabase(left.First));
+        return left with { Slots = byShard.First(slots => slots.Contains(homeSlot)) };
     }
 
     private async Task<RequestFailure?> DeleteInSlicesAsync(int database, int first, int last)

@@ -15,6 +15,7 @@ internal static class CursorCommand
     {
         session.Login.Identify(out Grant grant);
         long rows = args.Is(1, "DEL"u8) ? CursorRequest.Delete : 0;
+        string user = CursorOwner.Of(grant).Name;
         RespError? error = null;
         if (args.Is(1, "GC"u8)) reply.Number(0); // a timer has deleted each idle cursor
         else if (rows == 0 && !args.Is(1, "READ"u8)) error = RedisCommands.UnknownSubcommand(args);
@@ -22,14 +23,14 @@ internal static class CursorCommand
         else if (!Numbers.TryParse(args.Span(3), out long id)) error = "Bad cursor ID";
         else if (args.Count > 4 && (rows != 0 || args.Count != 6 || !args.Is(4, "COUNT"u8))) error = "ERR syntax error";
         else if (args.Count > 4 && !(Numbers.TryParse(args.Span(5), out rows) && rows >= 0)) error = "Bad value for COUNT";
-        else error = await UseAsync(session, grant, new CursorRequest(id, grant.Name, rows, reply.IsVersion3), reply).ConfigureAwait(false);
+        else error = await UseAsync(session, grant, new CursorRequest(id, user, rows, reply.IsVersion3), reply).ConfigureAwait(false);
         if (error is not null) reply.Error(error);
     }
 
     /// <summary>Answers a query with the first page of the cursor that it has opened. Returns the error, or null.</summary>
     public static async Task<RespError?> ReadFirstAsync(RedisSession session, Grant grant, long id, RespWriter reply)
     {
-        var read = new CursorRequest(id, grant.Name, Rows: 0, reply.IsVersion3);
+        var read = new CursorRequest(id, CursorOwner.Of(grant).Name, Rows: 0, reply.IsVersion3);
         if (await UseAsync(session, grant, read, reply).ConfigureAwait(false) is not { } error) return null;
 
         // The client never learns the id.

@@ -26,7 +26,7 @@ internal static class DocumentCommands
     private static RedisCommand Row(string name, string syntax, int arity, string summary, AnswerLater answer) =>
         new(name, CommandGroup.Search, syntax, arity, summary)
         {
-            Applications = NotForApplications,
+            Applications = ForApplications,
             Keys = new(KeyAt, KeyAt, 1), Access = KeyAccess.ReadWrite, Needs = Rights.Read | Rights.Write, Later = answer,
         };
 

@@ -54,7 +54,7 @@ internal sealed class IndexChange(RedisSession session, Grant grant, byte[][] co
             }
             else
             {
-                Invocation removal = DocumentRemoval.Of(index, index.Prefixes[prefix], next);
+                Invocation removal = DocumentRemoval.Of(catalog.Scope, index, index.Prefixes[prefix], next);
                 CommandOperation slice = await ScriptLookup.RunAsync(session, removal, permit).ConfigureAwait(false);
                 if (slice.Error is { } failure) return OfError(failure, slice.IsUnknown);
                 (next, long keys) = DocumentRemoval.ReadReply(slice.Result.Value);

@@ -1,9 +1,11 @@
 using System.Text;
 using Gache.Commands;
+using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Search;
 using Gache.Search.Cursors;
+using Gache.Store;
 using Gache.Store.Slots;
 
 namespace Gache.Redis.Search;
@@ -27,9 +29,22 @@ internal enum CursorAnswer : byte
     Keys = 4,
 }
 
+/// <summary>The login that has opened a cursor. No other one finds it.</summary>
+/// <param name="Scope">Its scope.</param>
+/// <param name="Name">Its name. That in an application has the id, because a later application may get the same name.</param>
+internal readonly record struct CursorOwner(Scope Scope, string Name)
+{
+    /// <summary>Returns the owner of a client's cursors.</summary>
+    public static CursorOwner Of(Grant grant) =>
+        new(grant.Scope, grant.Scope.IsApplication ? FormattableString.Invariant($"{grant.Scope.Application} {grant.Name}") : grant.Name);
+
+    /// <summary>Returns true if both have one share of a node's cursors. All users of an application do.</summary>
+    public bool SharesWith(CursorOwner other) => Scope.IsApplication ? Scope == other.Scope : this == other;
+}
+
 /// <summary>A client's FT.CURSOR, as its node sends it to the cursor's node.</summary>
 /// <param name="Id">The cursor.</param>
-/// <param name="User">The name of the client's user.</param>
+/// <param name="User">The <see cref="CursorOwner.Name"/> of the client.</param>
 /// <param name="Rows">The rows to read: 0 for as many as before, or <see cref="Delete"/>. A confirmation of keys has their number.</param>
 /// <param name="IsResp3">True if the client speaks RESP3.</param>
 internal readonly record struct CursorRequest(long Id, string User, long Rows, bool IsResp3)
@@ -98,7 +113,7 @@ internal sealed class OpenCursors : IDisposable
     public static bool MayHave(string address, long id) => id % NodeClasses == ClassOf(address);
 
     /// <summary>Writes the first page of a cursor, and keeps the rest. Returns the error, or null.</summary>
-    public RespError? Open(RowCursor cursor, string user, RespWriter reply)
+    public RespError? Open(RowCursor cursor, CursorOwner user, RespWriter reply)
     {
         Action<IReplyWriter, long> writePage = cursor.TakePage(0);
         long id = 0;
@@ -114,21 +129,22 @@ internal sealed class OpenCursors : IDisposable
     }
 
     /// <summary>Keeps a cursor, and gives it an id. Returns the error, or null.</summary>
-    public RespError? TryAdd(Cursor cursor, string user, out long id)
+    public RespError? TryAdd(Cursor cursor, CursorOwner user, out long id)
     {
         id = 0;
         if (cursor.Bytes > memory.LimitBytes / 2) return TooLarge;
         lock (gate)
         {
             // A user gets at most half of what the other users leave, so that one user never takes all.
-            Entry[] own = [.. open.Values.Where(entry => entry.User == user)];
+            Entry[] own = [.. open.Values.Where(entry => user.SharesWith(entry.User))];
             long freeBytes = memory.LimitBytes - open.Values.Sum(static entry => entry.Cursor.Bytes) - cursor.Bytes;
             bool isWithinShare = own.Length < MaxCursors - open.Count - 1
                 && own.Sum(static entry => entry.Cursor.Bytes) + cursor.Bytes <= freeBytes;
             if (!isWithinShare || !memory.TryTake(cursor.Bytes))
             {
+                int ofScope = open.Values.Count(entry => entry.User.Scope == user.Scope);
                 return new(ErrorKind.Overloaded, "TRYAGAIN this node has no space for another cursor of this user, "
-                    + $"who has {own.Length} of its {open.Count}. Read cursors to their end, or delete them with FT.CURSOR DEL");
+                    + $"who has {own.Length} of its {ofScope}. Read cursors to their end, or delete them with FT.CURSOR DEL");
             }
 
             do id = (host.Random.Next(1, int.MaxValue / NodeClasses) * NodeClasses) + ClassOf(host.Settings.AdvertisedApi);
@@ -150,7 +166,7 @@ internal sealed class OpenCursors : IDisposable
         Entry? entry;
         lock (gate)
         {
-            if (!open.TryGetValue(request.Id, out entry) || entry.User != request.User) return default;
+            if (!open.TryGetValue(request.Id, out entry) || entry.User.Name != request.User) return default;
             if (request.Rows == CursorRequest.Delete)
             {
                 Remove(entry);
@@ -209,11 +225,11 @@ internal sealed class OpenCursors : IDisposable
         memory.Return(entry.Cursor.Bytes);
     }
 
-    private sealed class Entry(long id, string user, Cursor cursor)
+    private sealed class Entry(long id, CursorOwner user, Cursor cursor)
     {
         public long Id => id;
 
-        public string User => user;
+        public CursorOwner User => user;
 
         public Cursor Cursor => cursor;
 

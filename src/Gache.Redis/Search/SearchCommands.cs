@@ -39,9 +39,9 @@ internal static class SearchCommands
         Query("FT.INFO", "index", -2, "describes an index"),
         new("FT.ALIASLIST", CommandGroup.Search, "index", 2, "lists the aliases of an index")
         {
-            Applications = NotForApplications, Later = ListAsync,
+            Applications = ForApplications, Later = ListAsync,
         },
-        new("FT._LIST", CommandGroup.Search, "", -1, "lists the indexes") { Applications = NotForApplications, Later = ListAsync },
+        new("FT._LIST", CommandGroup.Search, "", -1, "lists the indexes") { Applications = ForApplications, Later = ListAsync },
     ];
 
     /// <summary>Returns the error unless a client may use all keys that an index can ever have (P13); null for no index.</summary>
@@ -80,7 +80,7 @@ internal static class SearchCommands
     private static RedisCommand Query(string name, string syntax, int arity, string summary) =>
         new(name, CommandGroup.Search, syntax, arity, summary)
         {
-            Applications = NotForApplications, Access = KeyAccess.Read, Needs = Rights.Read, Later = QueryAsync,
+            Applications = ForApplications, Access = KeyAccess.Read, Needs = Rights.Read, Later = QueryAsync,
         };
 
     private static RedisCommand Change(string name, string syntax, int arity, string summary) =>
@@ -113,7 +113,7 @@ internal static class SearchCommands
     {
         session.Login.Identify(out Grant grant);
         CommandOutcome outcome = args.Length > MaxCommandBytes ? OfError(TooLarge)
-            : session.Database != 0 && args.Is(0, "FT.CREATE"u8) ? OfError("Cannot create index on db != 0")
+            : Store.Databases.NumberOf(session.Database) != 0 && args.Is(0, "FT.CREATE"u8) ? OfError("Cannot create index on db != 0")
             : await new IndexChange(session, grant, args.ToArrays()).RunAsync().ConfigureAwait(false);
         if (outcome.Error is null) reply.Ok();
         else reply.Error(outcome.Error, outcome.Kind == CommandOutcomeKind.Unknown);

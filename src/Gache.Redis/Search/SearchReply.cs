@@ -8,7 +8,7 @@ namespace Gache.Redis.Search;
 /// <param name="reply">Gets the reply.</param>
 /// <param name="cursors">Keeps the cursor of a query; null for other commands. A query's error is not written.</param>
 /// <param name="user">The user to whom that cursor belongs.</param>
-internal sealed class SearchReply(RespWriter reply, OpenCursors? cursors = null, string user = "") : IReplyWriter
+internal sealed class SearchReply(RespWriter reply, OpenCursors? cursors = null, CursorOwner user = default) : IReplyWriter
 {
     /// <summary>The error of a query, or null. The caller may still try another way.</summary>
     public RespError? Refusal { get; private set; }

@@ -39,7 +39,7 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
     /// <summary>Writes the reply, or returns the error. A cursor whose rows are too large begins again with only keys.</summary>
     public async ValueTask<RespError?> RunAsync(RespWriter reply)
     {
-        var writer = new SearchReply(reply, session.Host.SearchCursors, grant.Name);
+        var writer = new SearchReply(reply, session.Host.SearchCursors, CursorOwner.Of(grant));
         RespError? error = await SearchAsync(writer).ConfigureAwait(false) ?? writer.Refusal;
         areRowsTooLarge = writer.IsTooLarge;
         bool needsKeys = error is not null && canKeepKeys && IsTooLarge(error);
@@ -93,8 +93,8 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
         // A follower gets only the first round. It may have just started, or have less memory, while the leader has the index.
         bool isFirst = rounds++ == 0, differs = false, isNotReady = false;
         int known = parts.Count;
-        IEnumerable<Invocation> questions =
-            session.Host.Node.CatalogCopies.ByShard(left!).Select(slots => SearchPart.Asking(slots, used, command));
+        List<SlotSet> byShard = catalog.Scope.Slot is null ? session.Host.Node.CatalogCopies.ByShard(left!) : [left!];
+        IEnumerable<Invocation> questions = byShard.Select(slots => SearchPart.Asking(catalog.Scope, slots, used, command));
         foreach (CommandOperation answer in await AskAsync(questions, mayReadHere: isFirst).ConfigureAwait(false))
         {
             if (answer.Error is { Kind: ErrorKind.Ordinary } && isFirst) continue;

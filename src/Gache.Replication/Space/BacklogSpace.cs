@@ -61,7 +61,7 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     {
         if (isLow) store.Groups.Want(GroupCensus.AllKeys);
         else store.Groups.Follow(GroupCensus.AllKeys, space.Tightest);
-        store.Groups.FollowQuotas(store.Applications);
+        store.Groups.FollowQuotas(store);
         store.Groups.Sample();
         if (!isLow) largest = null;
         else if (largest is not { } last || state.Since(last.Tick) >= EstimateEveryTicks) return DescribeLargest();

@@ -46,16 +46,17 @@ public sealed class GroupCensus
     }
 
     /// <summary>Does the same for all applications. A cache is always near its quota, so only a refusal makes it count.</summary>
-    public void FollowQuotas(ApplicationTable applications)
+    public void FollowQuotas(KeyValueStore store)
     {
-        ArgumentNullException.ThrowIfNull(applications);
+        ArgumentNullException.ThrowIfNull(store);
+        ApplicationTable applications = store.Applications;
         foreach (int id in scopes.Keys)
             if (id != AllKeys && applications.Find(id) is not { MaxBytes: > 0 }) Follow(id, Limit.None);
 
         if (!applications.HasQuotas) return;
         foreach (ApplicationOptions one in applications.All)
         {
-            Limit quota = Limit.OfQuota(table.Applications.Of(one.Id), one.MaxBytes);
+            Limit quota = Limit.OfQuota(store.QuotaBytesOf(one.Id), one.MaxBytes);
             if (one.MaxBytes > 0 && (one.Evict is null || !quota.IsNear)) Follow(one.Id, quota);
         }
     }

@@ -9,6 +9,9 @@ namespace Gache.Store.Changes;
 /// <param name="maxBytes">The most memory that the node can give to indexes, whatever the store's limit is.</param>
 public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
 {
+    /// <summary>The <see cref="Prefixes"/> of a store without indexes.</summary>
+    public static IReadOnlyDictionary<Scope, byte[][]> NoPrefixes { get; } = new Dictionary<Scope, byte[][]>();
+
     /// <summary>The memory of the indexes, in bytes.</summary>
     public long Bytes { get; protected set; }
 
@@ -18,8 +21,8 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
     /// <summary>The most memory that the node can give to indexes, in bytes.</summary>
     public long MaxBytes => maxBytes;
 
-    /// <summary>The prefixes of the keys of all indexes. The list never changes, so any thread may read it.</summary>
-    public IReadOnlyList<byte[]> Prefixes { get; protected set; } = [];
+    /// <summary>The prefixes of indexed names, for each scope that has indexes. The object never changes: any thread may read it.</summary>
+    public IReadOnlyDictionary<Scope, byte[][]> Prefixes { get; protected set; } = NoPrefixes;
 
     /// <summary>The limits that <see cref="Work"/> obeys.</summary>
     public IndexMemory Memory { get; set; } = new(long.MaxValue);
@@ -60,6 +63,12 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
 
     /// <summary>Returns true if an index takes a stored key with a value of this type.</summary>
     public abstract bool Cover(ReadOnlySpan<byte> key, ValueKind kind);
+
+    /// <summary>Returns the memory of a scope's indexes in bytes, without that of builds which may still fail.</summary>
+    public abstract long BuiltBytesOf(Scope scope);
+
+    /// <summary>Returns true if a stored key belongs to an application whose indexes must leave the rest of the memory to others.</summary>
+    public abstract bool IsAtShare(ReadOnlySpan<byte> key);
 
     /// <summary>Returns the limit of all indexes beside so much data, in bytes.</summary>
     protected long LimitBytes(long storeLimitBytes, long dataBytes) =>

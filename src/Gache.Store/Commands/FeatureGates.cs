@@ -49,6 +49,9 @@ public static class FeatureGates
     /// <summary>The entry that flushes database 0 also drops the search indexes. A peer without this misreads the reply.</summary>
     public const uint FlushDropsIndexes = 11;
 
+    /// <summary>An application has search indexes of its own. A peer without this knows only those of the ordinary users.</summary>
+    public const uint ApplicationIndexes = 11;
+
     /// <summary>The version of a missing key says since when it is missing. A peer without this would take it for changed.</summary>
     public const uint WatchesMissingKeys = 11;
 

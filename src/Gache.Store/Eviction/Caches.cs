@@ -89,7 +89,7 @@ public sealed class Caches : IChangeObserver
     public long ExcessOf(int application) =>
         store.Applications.Find(application) is { MaxBytes: > 0 and var quota }
         && byApplication.TryGetValue(application, out ColdKeys? cache) && cache.MayExist
-            ? Math.Max(0, store.Table.Applications.Of(application) - FilledBytesOf(quota))
+            ? Math.Max(0, store.QuotaBytesOf(application) - FilledBytesOf(quota))
             : 0;
 
     /// <summary>Returns the cache that gives up keys when the store is short of memory: the largest. One must have keys.</summary>

@@ -19,7 +19,7 @@ public sealed record CountedKeys(long Keys, SlotSet Slots);
 public readonly record struct DatabaseSize(int Database, long Keys, long ExpiringKeys);
 
 /// <summary>The size of an application in one store. It includes the keys of slots that are being imported or cleaned.</summary>
-/// <param name="Bytes">The memory of its keys with their items.</param>
+/// <param name="Bytes">The memory of its keys with their items, and of its search indexes.</param>
 /// <param name="Databases">Its databases that have keys.</param>
 public sealed record ApplicationSize(long Bytes, IReadOnlyList<DatabaseSize> Databases)
 {

@@ -12,14 +12,14 @@ internal sealed class ReservedCounts
     /// <summary>The row of the reserved keys that belong to no database.</summary>
     public const int Internal = Databases.None;
 
-    /// <summary>The row of the catalog of search indexes, and of its copies.</summary>
-    public const int Catalogs = Internal - 1;
-
     private readonly Dictionary<int, Row> rows = []; // only those that have had a key
     private readonly Dictionary<int, Row> expiring = [];
 
     /// <inheritdoc cref="UnfinishedImports"/>
     public UnfinishedImports Imports { get; } = new();
+
+    /// <inheritdoc cref="CatalogKeys"/>
+    public CatalogKeys Catalogs { get; } = new();
 
     /// <summary>Returns the number of keys in a row.</summary>
     public long KeysOf(int row) => rows.GetValueOrDefault(row)?.Keys ?? 0;
@@ -37,9 +37,11 @@ internal sealed class ReservedCounts
     public void Count(int slot, ReadOnlySpan<byte> key, int change)
     {
         RowOf(All).Count(slot, change);
-        RowOf(Databases.Of(key)).Count(slot, change);
-        if (key.StartsWith(ReservedKeys.Indexes)) RowOf(Catalogs).Count(slot, change);
-        else Imports.Count(slot, key, change);
+        int database = Databases.Of(key);
+        RowOf(database).Count(slot, change);
+        if (database != Internal) return;
+        Catalogs.Count(slot, key, change);
+        Imports.Count(slot, key, change);
     }
 
     /// <summary>Counts a reserved key that got (1) or lost (-1) its expiry.</summary>
@@ -54,6 +56,7 @@ internal sealed class ReservedCounts
     {
         rows.Clear();
         Imports.Clear();
+        Catalogs.Clear();
         expiring.Clear();
     }
 

@@ -41,7 +41,7 @@ public readonly record struct BatchLimits(Limit Node, bool IsDiskLow = false, In
         : ExceedsDisk(cost) ? CommandEnd.NoSpace
         : AtNode(cost) == Admission.Refused ? Node.Kind == LimitKind.Disk ? CommandEnd.NoBacklogDisk : CommandEnd.NoSpace
         : cost.IndexedBytes is not null && indexedInBatchBytes >= Indexed?.BatchBytes ? CommandEnd.EntryFull
-        : cost.IndexedBytes > Indexed?.MaxGrowthBytes ? CommandEnd.NoIndexSpace
+        : cost.IndexedBytes > (cost.IsAtIndexShare ? 0 : Indexed?.MaxGrowthBytes) ? CommandEnd.NoIndexSpace
         : CommandEnd.Done;
 
     internal static Admission AtQuota(in WriteCost cost) =>

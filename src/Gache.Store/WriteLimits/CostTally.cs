@@ -92,7 +92,7 @@ internal sealed class CostTally(KeyValueStore store)
     public long FreeBytesFor(ReadOnlySpan<byte> key) => Math.Min(
         limits.Node.MaxBytes - Present.Node.UsedBytes,
         QuotaOwnerOf(key) is { } owner
-            ? Limit.OfQuota(store.Table.Applications.Of(owner.Id), owner.MaxBytes).BytesUntilNear
+            ? Limit.OfQuota(store.QuotaBytesOf(owner.Id), owner.MaxBytes).BytesUntilNear
             : long.MaxValue);
 
     /// <summary>Notes the net growth of the records by the command.</summary>
@@ -104,7 +104,10 @@ internal sealed class CostTally(KeyValueStore store)
     public void NoteKey(ReadOnlySpan<byte> key, in KeySize old, in KeySize now, bool hasNewValue)
     {
         if (hasNewValue && old.IndexedBytes + now.IndexedBytes > 0)
+        {
             cost.IndexedBytes = (cost.IndexedBytes ?? 0) + now.IndexedBytes - old.IndexedBytes;
+            cost.IsAtIndexShare = store.Indexes!.IsAtShare(key);
+        }
 
         facts.Keys++;
         facts.ReplacesHidden |= old is { IsHidden: true, Bytes: > 0 } && hasNewValue;
@@ -120,7 +123,7 @@ internal sealed class CostTally(KeyValueStore store)
 
         // All keys of a command belong to one application, and its count has the rehearsed changes.
         long madeBytes = store.Table.Applications.Total - facts.OfApplications;
-        var limit = Limit.OfQuota(store.Table.Applications.Of(owner.Id) - madeBytes, owner.MaxBytes);
+        var limit = Limit.OfQuota(store.QuotaBytesOf(owner.Id) - madeBytes, owner.MaxBytes);
         QuotaUse quota = cost.Quota ?? new(owner.Id, limit, facts.IsMade ? madeBytes : cost.Bytes, BigGroup: null);
         if (!hasNewValue) quota = quota with { GrowthBytes = quota.GrowthBytes - (now.Bytes - old.Bytes) };
         KeyGroup? big = quota.BigGroup ?? (grows ? FindBigGroup(owner.Id, limit, quota.GrowthBytes, key, old, now) : null);

@@ -17,6 +17,9 @@ public record struct WriteCost
     /// <summary>The net growth of the keys that an index takes; null if the write changes no such value.</summary>
     public long? IndexedBytes { get; set; }
 
+    /// <summary>True if those keys belong to an application whose indexes may not grow any more.</summary>
+    public bool IsAtIndexShare { get; set; }
+
     /// <summary>True if the write moves or claims items, and adds little beside that.</summary>
     public bool IsMove { get; set; }
 

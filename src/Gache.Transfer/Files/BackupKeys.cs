@@ -25,7 +25,6 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
 
     private const int MaxNamedApplications = 10;
 
-    private static readonly int IndexesSlot = Slot.Of(ReservedKeys.IndexCatalog);
     private static readonly int AccessSlot = Slot.Of(ReservedKeys.Access);
 
     /// <summary>The code of the backup's libraries of functions. It is known after the last key.</summary>
@@ -178,7 +177,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
         checkAge(CountOverdue(selection, scope));
         SlotSet wanted = slots.GetValueOrDefault(scope) ?? new SlotSet();
         wanted.Add(StoredLibraries.SlotOf(scope));
-        wanted.Add(IndexesSlot);
+        wanted.Add(CatalogKeys.HomeSlotOf(scope));
         BackupReader backup = Open();
         var age = new BackupAge(backup.Begun, clock.GetUtcNow(), countsDowntime);
         var now = new Moment(0, (ulong)age.Now.ToUnixTimeMilliseconds());
@@ -186,8 +185,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool? co
         {
             var keys = new SlotKeys(store, slot, now);
             if (slot == StoredLibraries.SlotOf(scope)) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context, scope));
-            if (slot == IndexesSlot)
-                Indexes = StoredCatalog.Empty.UpdatedTo(keys.Context.Stored.Find(ReservedKeys.IndexCatalog.ToArray()).Value).Catalog;
+            if (slot == CatalogKeys.HomeSlotOf(scope)) Indexes = StoredCatalog.In(keys.Context.Stored, scope);
             foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection, scope))
                 yield return RdbItems.ToKey(key) with { IsExpiryAssumed = countsDowntime is not true && expiry != ExpiryKind.AtDate };
         }

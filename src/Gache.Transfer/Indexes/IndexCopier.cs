@@ -33,8 +33,7 @@ internal sealed class IndexCopier(RespSession source, RespSession target, KeySel
     /// </param>
     public List<string> Copy(IEnumerable<byte[]>? seenTexts = null)
     {
-        if (selection.Database is not (null or 0)) return [];
-        if (selection.Application is not null) return target.IsGache ? LeaveOut("applications have no search") : [];
+        if (!selection.MayHaveIndexes) return [];
         if (selection.Prefix is not []) return LeaveOut("--prefix selects only some keys");
         possibleAliases.UnionWith((seenTexts ?? []).Select(Encoding.Latin1.GetString));
         if (from.List(report) is not { } wanted || (wanted is [] && !RemovesOthers)) return [];

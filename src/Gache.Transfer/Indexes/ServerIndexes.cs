@@ -13,14 +13,14 @@ internal sealed class ServerIndexes(RespSession server)
     /// <summary>Warns that a file has indexes, unless the import leaves out their database.</summary>
     public static void WarnOfFile(KeySelection selection, TransferReport report)
     {
-        if (selection.Database is not (null or 0)) return;
+        if (!selection.MayHaveIndexes) return;
         report.Warn("the source has search indexes, which are not imported from Redis's files. Create missing ones with FT.CREATE");
     }
 
     /// <summary>Warns if the server has indexes that a transfer leaves behind.</summary>
     public void WarnOfAll(KeySelection selection, string reason, TransferReport report)
     {
-        if (selection.Database is not (null or 0) || List(report) is not [_, ..] names) return;
+        if (!selection.MayHaveIndexes || List(report) is not [_, ..] names) return;
         report.Warn($"search indexes are not copied, because {reason}: {string.Join(", ", names.Select(Quote))}");
     }
 

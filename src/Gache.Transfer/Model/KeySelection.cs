@@ -15,7 +15,7 @@ internal sealed record KeySelection(byte[] Prefix, int? Database)
     public bool HasFunctions => this is { Prefix: [], Database: null };
 
     /// <summary>True if some of the keys may be in a search index.</summary>
-    public bool MayHaveIndexes => this is { Database: null or 0, Application: null };
+    public bool MayHaveIndexes => Database is null or 0;
 
     /// <summary>Returns true if a key is one of them.</summary>
     public bool Has(SourceKey key) => (Database ?? key.Database) == key.Database && HasPrefix(key.Name);

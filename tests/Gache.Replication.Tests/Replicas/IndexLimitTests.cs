@@ -30,7 +30,7 @@ public sealed class IndexLimitTests
         for (; Put(room, count, 20)[^1].Refusal is null; count += 20) seen.UnionWith(AlarmsOf(room, room.Leader));
 
         Assert.Contains(AlarmCode.IndexLow, seen);
-        Assert.Equal("d:"u8.ToArray(), Assert.Single(room.Leader.Replica.Status.IndexedPrefixes));
+        Assert.Equal("d:"u8.ToArray(), Assert.Single(room.Leader.Replica.Status.IndexedPrefixes[Scope.Ordinary]));
         Assert.Same(Refusal.IndexesFull, Put(room, count + 20, 1)[0].Refusal);
         Assert.Contains(AlarmCode.IndexFull, AlarmsOf(room, room.Leader));
         Assert.Contains(cause, room.Leader.Replica.Status.Alarms.First(IsFull).Text, StringComparison.Ordinal);

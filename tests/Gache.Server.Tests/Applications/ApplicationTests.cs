@@ -18,10 +18,9 @@ public sealed class ApplicationTests
         IEnumerable<string> closed = RedisCommands.All
             .SelectMany(row => row.SubcommandNames.DefaultIfEmpty(row.Name)
                 .Where(name => row.Applications.ErrorOf(row, ArgsOf(name), "shop") is not null))
-            .Select(name => name.StartsWith("FT.", StringComparison.Ordinal) ? "FT" : name.Split('|')[0] is var parent
-                && parent is "ACL" ? parent : name);
+            .Select(name => name.Split('|')[0] is "ACL" ? "ACL" : name);
         Assert.Equal(
-            "ACL FT",
+            "ACL",
             string.Join(' ', closed.Distinct().Order(StringComparer.Ordinal)));
 
         static byte[] Bytes(string text) => Encoding.ASCII.GetBytes(text);
@@ -50,7 +49,7 @@ public sealed class ApplicationTests
             DBSIZE => :4
             SCRIPT LOAD return(7) => "
             ACL LIST => -NOPERM
-            FT._LIST => -NOPERM
+            FT._LIST => []
             CLIENT MAINT_NOTIFICATIONS ON => -ERR unknown subcommand
             CONFIG SET timeout 1 => -NOPERM
             CONFIG SET notify-keyspace-events Egx timeout 1 => -NOPERM

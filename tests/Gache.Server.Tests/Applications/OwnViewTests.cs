@@ -8,19 +8,6 @@ namespace Gache.Server.Tests.Applications;
 public sealed class OwnViewTests
 {
     [Fact]
-    public async Task An_application_is_not_told_of_search()
-    {
-        await using ApplicationCluster cluster = await StartAsync();
-        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop")), root = await cluster.LogInAsync(0, "root");
-        foreach (string line in (string[])["MODULE LIST", "HELLO 2", "INFO modules"])
-        {
-            Assert.Contains("search", await root.AskLineAsync(line), StringComparison.Ordinal);
-            Assert.DoesNotContain("search", await shop.AskLineAsync(line), StringComparison.Ordinal);
-            Assert.Contains("ReJSON", await shop.AskLineAsync(line), StringComparison.Ordinal);
-        }
-    }
-
-    [Fact]
     public async Task No_touch_depends_on_the_own_cache()
     {
         await using ApplicationCluster cluster = await StartAsync("--evict", "db1");

@@ -38,7 +38,8 @@ public sealed class SharedRequestTests
     public async Task Only_other_writes_to_indexed_keys_share_a_request_that_may_wait_for_the_index(string other, int requests)
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
-        node.Node.Shard.Status = node.Node.Shard.Status with { IndexedPrefixes = ["user:"u8.ToArray(), "doc:"u8.ToArray()] };
+        var indexed = new Dictionary<Store.Scope, byte[][]> { [Store.Scope.Ordinary] = ["user:"u8.ToArray(), "doc:"u8.ToArray()] };
+        node.Node.Shard.Status = node.Node.Shard.Status with { IndexedPrefixes = indexed };
         await TryTogetherAsync(node, [Pipeline("EVAL return 1 known")]); // the leader asks for a script's text only once
         int before = node.Leader!.Count;
         List<CommandOperation>[] pipelines = [Pipeline("INCR a", "HSET doc:1 f v"), Pipeline(other)];
