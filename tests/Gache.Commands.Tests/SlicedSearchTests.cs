@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Commands.Indexes;
 using Gache.Search;
+using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
 using Gache.Store.Slots;

@@ -75,18 +75,15 @@ public sealed class ApplicationSearchTests(ApplicationSearchTests.Neighbours nei
     {
         await using ApplicationCluster cluster = await StartWithKeyAsync();
         RespClient root = await cluster.LogInAsync(0, "root");
-        foreach (string options in (string[])["{}", """{"spread":true}""", "{}"])
+        string cursor = "1";
+        foreach (string options in (string[])["{}", """{"spread":true}"""])
         {
             RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", options));
-            await PlayAsync(shop, $"FT._LIST => []\n{Fill}\n{Found}");
-            string page = await shop.AskLineAsync("FT.AGGREGATE i * LOAD 1 @n WITHCURSOR COUNT 1");
+            await PlayAsync(shop, $"FT._LIST => []\nFT.CURSOR READ i {cursor} => -Cursor not found\n{Fill}\n{Found}");
+            cursor = (await shop.AskLineAsync("FT.AGGREGATE i * LOAD 1 @n WITHCURSOR COUNT 1")).Split(':')[^1].TrimEnd(']');
             await PlayAsync(root, "CONFIG SET json no => -ERR JSON stays on, because an application has search indexes");
             await cluster.TypeAsync("app remove shop --yes");
             for (int node = 0; node < 2; node++) await Polling.UntilAsync(async () => await IndexBytesAsync(cluster, node) == 0);
-
-            RespClient next = await cluster.LogInAsync(0, await cluster.AddAsync("shop"));
-            await PlayAsync(next, $"FT.CURSOR READ i {page[(page.LastIndexOf(':') + 1)..^1]} => -Cursor not found");
-            await cluster.TypeAsync("app remove shop --yes");
         }
 
         await PlayAsync(root, "CONFIG SET json no => OK"); // so no catalog is left
@@ -95,30 +92,31 @@ public sealed class ApplicationSearchTests(ApplicationSearchTests.Neighbours nei
     [Fact]
     public async Task Indexes_move_with_their_slot_and_outlive_a_restart()
     {
-        await using ApplicationCluster cluster = await ApplicationCluster.StartAsync();
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
         Added shop = await AddAsync(cluster, "shop", "{}"), blog = await AddAsync(cluster, "blog", """{"spread":true}""");
         await PlayAsync(await cluster.LogInAsync(0, shop.Password), $"{Fill}\n{Found}");
         Assert.Equal(0, await IndexBytesAsync(cluster, 1 - shop.Node));
 
-        await cluster.Nodes.MoveAsync($"{shop.Slot}", to: 1 - shop.Node);
+        await MoveAsync(shop.Slot);
         await PlayAsync(await cluster.LogInAsync(0, shop.Password), Found);
         await Polling.UntilAsync(async () => await IndexBytesAsync(cluster, shop.Node) == 0);
 
         await PlayAsync(await cluster.LogInAsync(0, blog.Password), Fill);
-        int home = CatalogKeys.HomeSlotOf(Store.Scope.Ordinary);
-        await cluster.Nodes.MoveAsync($"{home}", to: 1 - NodeOf(home));
+        await MoveAsync(CatalogKeys.HomeSlotOf(Store.Scope.Ordinary));
         await cluster.Nodes.StopAllAsync();
-        await cluster.Nodes.StartTwoShardsAsync("--requirepass", "root");
+        await cluster.Nodes.StartTwoShardsAsync("--requirepass", "root", "--cluster-key", cluster.PathOf("key"), "--insecure-cluster");
         foreach (Added one in (Added[])[shop, blog]) await PlayAsync(await cluster.LogInAsync(1, one.Password), Found);
+
+        Task MoveAsync(int slot) => cluster.TypeAsync($"cluster move {slot} --to {cluster.Nodes.Api(1 - NodeOf(slot))} --yes");
     }
 
     [Fact]
     public async Task Indexes_count_for_the_quota_and_a_build_beyond_it_fails_alone()
     {
-        Added own = await neighbours.AddAsync("""{"memory":"600KiB"}""");
+        Added own = await neighbours.AddAsync("""{"memoryBytes":1048576}""");
         RespClient client = await Cluster.LogInAsync(0, own.Password);
         await client.AskLinesAsync([.. Enumerable.Range(0, 100).Select(static i => $"HSET d:{i} t {Words(i)}")]);
-        string fields = string.Join(' ', Enumerable.Range(0, 250).Select(static i => $"f{i} TAG"));
+        string fields = string.Join(' ', Enumerable.Range(0, 400).Select(static i => $"f{i} TAG"));
         await PlayAsync(client, $"""
             FT.CREATE wide PREFIX 1 none: SCHEMA {fields} => OK
             FT.SEARCH wide * => -ERR the index 'wide' does not fit into memory. Delete keys, drop an index, or raise the application's quota
@@ -128,7 +126,7 @@ public sealed class ApplicationSearchTests(ApplicationSearchTests.Neighbours nei
             """);
         int count = 100;
         while (await client.AskLineAsync($"HSET d:{count} t {Words(count)}") == ":1") count++;
-        Assert.InRange(count * Words(count).Length, 0, 200 << 10);
+        Assert.InRange(count * Words(count).Length, 0, 300 << 10);
         await PlayAsync(client, $"HSET d:more t {Words(0)} => -OOM\nFT.SEARCH i * LIMIT 0 0 => [:{count}]\nFT.DROPINDEX i => OK");
         await Polling.UntilAsync(async () => await client.AskLineAsync($"HSET d:more t {Words(0)}") == ":1");
         await neighbours.CheckAsync();

@@ -58,6 +58,8 @@ internal static class RedisCounts
     public const string LastItems = "items that a reader got before their removal";
     public const string Outages = "TTLs that were checked after an outage";
     public const string Searches = "searches that were compared with plain reads";
+    public const string SearchesInOneSlot = "searches of an application in one slot that were compared with plain reads";
+    public const string SearchesOfSpreadApplications = "searches of a spread application that were compared with plain reads";
     public const string WritesBesideSearches = "transactions that ended while their client's search ran";
     public const string SearchesAfterSnapshots = "searches at members that have loaded a snapshot";
     public const string Cursors = "pages of cursors that another node has read";

@@ -54,6 +54,9 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
 
         if (world.Has(Features.Search)) workloads.Add(new Searches(this, random.Fork()) { HasLongCuts = plot == RedisPlot.LongCuts });
         if (world.Has(Features.Search) && plot != RedisPlot.LongCuts) workloads.Add(new Balances(this, random.Fork()));
+        foreach (bool spreads in world.Has(Features.Search) && world.HasApplications ? (bool[])[false, true, false] : [])
+            workloads.Add(new Searches(this, random.Fork()) { Application = new(this, $"finder{workloads.Count}", spreads) });
+
         if (world.Has(Features.Search)) Keys = [.. Keys, "{catalog}", "{06S}"]; // the catalog moves, and so does a copy in slot 0
         if (plot == RedisPlot.Floods) workloads.Add(new Floods(this, random.Fork()) { IsStrict = true });
         else if (world.HasTinyTurns && !world.Has(Features.Eviction)) workloads.Add(new Floods(this, random.Fork()));

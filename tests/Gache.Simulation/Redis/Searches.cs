@@ -1,9 +1,12 @@
 using Gache.Commands;
+using Gache.Commands.Indexes;
 using Gache.Simulation.Nodes;
+using Gache.Store;
 
 namespace Gache.Simulation.Redis;
 
 /// <summary>Each client changes documents of its own, and searches them at any node. It must find what plain reads find (P6).</summary>
+/// <remarks>Each scope uses the same names of indexes, the same prefixes and the same tags. So a leak changes a result (P13).</remarks>
 /// <param name="redis">The clients of the world.</param>
 /// <param name="random">The random source.</param>
 internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWorkload
@@ -30,9 +33,13 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     /// <summary>True in the plot <see cref="RedisPlot.LongCuts"/>.</summary>
     public bool HasLongCuts { get; init; }
 
+    /// <summary>The application of the clients; null for the ordinary users.</summary>
+    public SearchingApplication? Application { get; init; }
+
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
     {
+        if (Application is not null && !await Application.TryLogInAsync(connection).ConfigureAwait(false)) return;
         if (HasLongCuts && created.Count == 2 && cut.Machine is null && !connection.Machine.IsLeader) CutOff(connection.Machine);
         if (connection.Machine == cut.Machine && redis.Now < cut.Until) return;
         if (redis.Now < cut.Until) await connection.SendAsync($"SET filler {redis.NewValue()}").ConfigureAwait(false); // fills segments
@@ -48,16 +55,21 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     }
 
     /// <inheritdoc/>
-    /// <remarks>Without any further search, each shard with slots must get the indexes that the others have.</remarks>
-    public Task<bool> TryFinishAsync(RedisSocket connection) => Task.FromResult(redis.World.Shards
-        .Select(static shard => shard.Leader?.Run?.Store)
-        .Where(static store => store?.ServedSlots().Count > 0)
-        .Select(static store => store!.Indexes!.Bytes > 0)
-        .Distinct()
-        .Count() <= 1);
+    /// <remarks>Without any further search, each shard that may have keys must get the indexes, and no other may keep them.</remarks>
+    public Task<bool> TryFinishAsync(RedisSocket connection)
+    {
+        if ((Application is null ? Scope.Ordinary : Application.Scope) is not { } scope) return Task.FromResult(true);
+        IEnumerable<KeyValueStore> stores = redis.World.Shards.Select(static shard => shard.Leader?.Run?.Store).OfType<KeyValueStore>();
+        return Task.FromResult(scope.Slot is { } slot
+            ? stores.All(store => store.IsServed(slot) || !HasIndexes(store))
+            : stores.Where(static store => store.ServedSlots().Count > 0).Select(HasIndexes).Distinct().Count() <= 1);
 
-    private static bool IsAnswered(RedisReply reply) =>
-        reply.IsExecuted && !reply.Wire.Contains(MissingCommands.JsonIsOff, StringComparison.Ordinal);
+        bool HasIndexes(KeyValueStore store) => store.Indexes!.BuiltBytesOf(scope) > 0;
+    }
+
+    private static bool IsAnswered(RedisReply reply) => reply.IsExecuted
+        && !reply.Wire.Contains(MissingCommands.JsonIsOff, StringComparison.Ordinal)
+        && !reply.Wire.Contains(StoredCatalog.NeedsUpgrade.Text, StringComparison.Ordinal);
 
     /// <summary>Returns the keys that have a number, by plain reads; null if one was refused.</summary>
     private static async Task<string?> ReadAsync(RedisSocket connection, Documents own)
@@ -80,8 +92,11 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
         world.Scheduler.After(LongCut, world.Network.Lines.Heal);
     }
 
-    private RedisSocket AnyNode(RedisSocket connection) =>
-        redis.Connect(connection.Client) is { Node.Host.Shard.Status.IsLeaderHeard: true } any ? any : connection;
+    private async Task<RedisSocket> AnyNodeAsync(RedisSocket connection)
+    {
+        if (redis.Connect(connection.Client) is not { Node.Host.Shard.Status.IsLeaderHeard: true } any) return connection;
+        return Application is null || await Application.TryLogInAsync(any).ConfigureAwait(false) ? any : connection;
+    }
 
     private Documents NewDocuments()
     {
@@ -127,14 +142,19 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
 
         if (await ReadCursorAsync(connection, index, own).ConfigureAwait(false) is { } paged) results.Add(paged);
         if (results.Count == 0 || await ReadAsync(connection, own).ConfigureAwait(false) != before) return;
-        redis.Count(RedisCounts.Searches);
+        redis.Count(Application?.Scope switch
+        {
+            null => RedisCounts.Searches,
+            { Slot: null } => RedisCounts.SearchesOfSpreadApplications,
+            _ => RedisCounts.SearchesInOneSlot,
+        });
         if (results.Find(found => found != before) is { } wrong) Fail("a search differs from plain reads", $"{wrong}, and not {before}");
     }
 
     private async Task<RedisReply?> SearchAsync(RedisSocket connection, string index, Documents own)
     {
         string command = $"FT.SEARCH {index} @owner:{{{own.Owner}}} FILTER n 3 +inf RETURN 1 n";
-        RedisSocket asked = AnyNode(connection);
+        RedisSocket asked = await AnyNodeAsync(connection).ConfigureAwait(false);
         RedisReply reply = (await asked.SendAsync(command).ConfigureAwait(false))[0];
         if (asked.Node.Host.Shard?.Counters.SnapshotsInstalled > 0) redis.Count(RedisCounts.SearchesAfterSnapshots);
         return IsAnswered(reply) ? reply : null;
@@ -161,7 +181,7 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
             if (page[1].Number == 0) return Describe(rows);
             for (int tries = 0; tries < ReadsOfPage; tries++)
             {
-                RedisSocket asked = AnyNode(connection);
+                RedisSocket asked = await AnyNodeAsync(connection).ConfigureAwait(false);
                 reply = (await asked.SendAsync($"FT.CURSOR READ {index} {page[1].Number}").ConfigureAwait(false))[0];
                 if (!reply.IsError && asked.Machine != connection.Machine) redis.Count(RedisCounts.Cursors);
                 if (!reply.IsError) break;
