@@ -220,6 +220,9 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// <inheritdoc/>
     public bool Knows(ShardId shard) => view.Nodes.Any(node => node.Record.Shard == shard);
 
+    /// <inheritdoc cref="Replica.HasSlowedWritersOf"/>
+    public bool HasSlowedWritersOf(int slot) => options.Replica()?.HasSlowedWritersOf(slot) is true;
+
     /// <inheritdoc cref="SlotSender.Hold"/>
     public void HoldMoves(TimeSpan time) => source.Hold(time);
 

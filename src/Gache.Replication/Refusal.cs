@@ -77,7 +77,7 @@ public enum LimitCause : byte
     /// <summary>The replica's queue is full.</summary>
     QueueFull,
 
-    /// <summary>The application is at its quota, and eviction will soon make space.</summary>
+    /// <summary>Only these keys must wait a moment: for eviction at their application's quota, or for the move of their slot.</summary>
     AwaitsEviction,
 
     /// <summary>The keys in <c>--overflow</c> have reached their share of the memory. Only version 0.8.0 sends this.</summary>
@@ -157,13 +157,18 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
             Cause = LimitCause.AwaitsEviction,
         };
 
-    /// <summary>Returns the refusal at a quota, or at the limit of the disk or of the indexes; null for any other end.</summary>
+    /// <summary>The client's node repeats such a command, so only the writers of its slot wait.</summary>
+    private static Refusal AwaitsMove { get; } =
+        AwaitsEviction with { Detail = "the keys are moving to another shard, and change faster than they can be sent" };
+
+    /// <summary>Returns the refusal at a quota, at a move, or at the limit of the disk or of the indexes; null for any other end.</summary>
     public static Refusal? OfLimit(CommandEnd end) => end switch
     {
         CommandEnd.NoBacklogDisk => BacklogDiskFull,
         CommandEnd.NoIndexSpace => IndexesFull,
         CommandEnd.NoQuota => QuotaFull,
         CommandEnd.AwaitsEviction => AwaitsEviction,
+        CommandEnd.AwaitsMove => AwaitsMove,
         _ => null,
     };
 }

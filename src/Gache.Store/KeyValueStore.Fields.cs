@@ -93,12 +93,12 @@ public sealed partial class KeyValueStore
             table.Blocks.TryFind(tree, field, out BlockRecord item);
             bytes += CollectionHead.BytesOfItem(field.Length, item.ValueLength);
             table.Remove(tree, field);
-            NoteChange(tree, field);
+            NoteChange(tree, field, isRemoval: true);
         }
 
         head = head with { Count = head.Count - count, Items = head.Items - count, Bytes = head.Bytes - bytes };
         table.Set(slot, key, ++Revision, head.Write(state, table.DueFields.DuesOf(tree, head), buffer), keyDue, isHead: true);
-        NoteChange(slot, key);
+        NoteChange(slot, key, isRemoval: true);
         Tell(KeyChangeKind.Put, slot, key, collection: new CollectionSize(head.Kind, head.Count + count - expired.Count));
         Notify(KeyEvents.Hashes, "hexpired"u8, slot, key);
         return 1 + count;

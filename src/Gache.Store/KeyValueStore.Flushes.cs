@@ -152,7 +152,7 @@ public sealed partial class KeyValueStore
         DropItemsOf(slot, key);
         table.Remove(slot, key);
         Revision++;
-        NoteChange(slot, key);
+        NoteChange(slot, key, isRemoval: true);
         var change = new KeyChange(KeyChangeKind.Delete, slot, key, value: default, Revision) { WasFlushed = true };
         foreach (IChangeObserver observer in observers ?? []) observer.KeyChanged(change);
     }
@@ -164,7 +164,7 @@ public sealed partial class KeyValueStore
         tombstone.WriteTo(encodedTombstone);
         table.Set(slot, key, Revision, encodedTombstone.Written);
         table.Flushed.Set(slot, tombstone);
-        NoteChange(slot, key);
+        NoteChange(slot, key, isRemoval: true);
     }
 
     private void RemoveTombstone(int slot)
@@ -172,7 +172,7 @@ public sealed partial class KeyValueStore
         byte[] key = FlushTombstone.KeyIn(slot);
         table.Remove(slot, key);
         table.Flushed.Set(slot, null);
-        NoteChange(slot, key);
+        NoteChange(slot, key, isRemoval: true);
     }
 
     /// <summary>Reads the tombstone of a slot that is served from now on, or forgets that of a slot that is no longer served.</summary>

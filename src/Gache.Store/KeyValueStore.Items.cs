@@ -98,7 +98,7 @@ public sealed partial class KeyValueStore
 
             // The tombstone goes with the last item, because the id is free from then on.
             table.Remove(Trees.ItemsOf(slot), tombstone[..length]);
-            NoteChange(Trees.ItemsOf(slot), tombstone[..length]);
+            NoteChange(Trees.ItemsOf(slot), tombstone[..length], isRemoval: true);
             Schedule(slot);
         }
     }
@@ -153,7 +153,7 @@ public sealed partial class KeyValueStore
             var cursor = default(BlockCursor);
             cursor.SeekFrom(table.Blocks, tree, effect.Key);
             for (int i = 0; i < effect.Count && !cursor.IsAtEnd; i++, cursor.MoveNext())
-                if (ItemThinning.IsMarked(effect.Value, i)) NoteChange(tree, cursor.Record.Key);
+                if (ItemThinning.IsMarked(effect.Value, i)) NoteChange(tree, cursor.Record.Key, isRemoval: true);
         }
 
         ItemThinning.Run(table, effect, undo: null);
@@ -193,7 +193,7 @@ public sealed partial class KeyValueStore
             for (int i = 0; i < range; i++)
             {
                 BlockRecord item = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
-                NoteChange(tree, item.Key);
+                NoteChange(tree, item.Key, isRemoval: true);
                 if (!isDropped) continue;
                 SweptBytes += KeyMemory.OfItem(item.Key.Length, item.ValueLength);
                 sweptItemBytes += item.Key.Length + item.ValueLength;

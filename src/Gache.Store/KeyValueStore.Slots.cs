@@ -14,11 +14,15 @@ public sealed partial class KeyValueStore
     /// <summary>The maximum number of slots that are imported at the same time.</summary>
     public const int MaxImports = 1_024;
 
+    /// <summary>A hand-over deletes at most so many keys and fields whose date has passed. It is refused if more are left.</summary>
+    private const int ExpiredAtHandOver = 4_096;
+
     private static ulong KeptEpochs => Planted.Is(PlantedFault.KeptWithoutNewEpoch) ? 0ul : 2;
 
     private readonly SlotOwnership ownership = new();
     private readonly SlotGrants grants = new();
-    private SlotExport?[] exports = []; // of moves, by slot
+    private readonly List<SlotExport> runningExports = [];
+    private SlotExport?[] exports = []; // the same, by slot
     private int importing;
 
     /// <summary>A counter that rises with every change of a slot's state. Any thread may read it.</summary>
@@ -145,9 +149,36 @@ public sealed partial class KeyValueStore
     public SlotExport BeginExport(int slot)
     {
         if (exports.Length == 0) exports = new SlotExport?[Slot.Count];
-        exports[slot]?.Fail();
-        return exports[slot] = new SlotExport(this, table, slot);
+        if (exports[slot] is { } earlier) End(earlier);
+        runningExports.Add(exports[slot] = new SlotExport(this, table, slot));
+        return runningExports[^1];
     }
+
+    /// <summary>True while a slot is being sent to another shard.</summary>
+    public bool HasExports => runningExports.Count > 0;
+
+    /// <summary>True if a move has so much to send again that the leader should not delete expired records in a hurry.</summary>
+    public bool IsExportFarBehind => runningExports.Exists(static export => export.IsFarBehind);
+
+    /// <summary>Returns the slots whose writers must wait at a store time, because their move is behind; null for none.</summary>
+    public IReadOnlyList<int>? SlotsToSlow(ulong storeTime)
+    {
+        List<int>? slots = null;
+        foreach (SlotExport export in runningExports)
+        {
+            if (ownership.PhaseOf(export.SlotNumber) == SlotPhase.Leaving && export.SlowsWriters(storeTime))
+                (slots ??= []).Add(export.SlotNumber);
+        }
+
+        return slots;
+    }
+
+    /// <summary>Returns true if the present move of a slot has slowed its writers. Any thread may call this.</summary>
+    public bool HasSlowedWritersOf(int slot) => exports is { Length: > 0 } all && all[slot] is { HasSlowedWriters: true };
+
+    /// <summary>Returns true if a slot has keys or fields whose date has passed, and which are not deleted yet.</summary>
+    public bool HasPassedDates(int slot) =>
+        clocks.PassedDate != 0 && FirstIn(slot, DueKind.Date) is { } first && Dates.Decode(first) <= clocks.PassedDate;
 
     /// <summary>Starts to copy slots for a backup, as they are now.</summary>
     internal SlotsCapture BeginCapture(IEnumerable<CopiedSlots> slots, long maxKeptBytes) =>
@@ -156,24 +187,26 @@ public sealed partial class KeyValueStore
     internal void End(SlotExport export)
     {
         export.Fail();
+        runningExports.Remove(export);
         if (exports.Length > 0 && exports[export.SlotNumber] == export) exports[export.SlotNumber] = null;
     }
 
     private void FailExports()
     {
-        foreach (SlotExport? export in exports) export?.Fail();
+        foreach (SlotExport export in runningExports) export.Fail();
+        runningExports.Clear();
         exports = [];
     }
 
     /// <summary>Tells the export of a slot that one of its records has changed.</summary>
-    private void NoteChange(int tree, ReadOnlySpan<byte> key)
+    private void NoteChange(int tree, ReadOnlySpan<byte> key, bool isRemoval = false)
     {
-        if (exports.Length > 0) exports[tree % Slot.Count]?.Changed(tree, key);
+        if (exports.Length > 0) exports[tree % Slot.Count]?.Changed(tree, key, isRemoval);
     }
 
     /// <summary>Applies a command on slots.</summary>
     /// <returns>
-    /// False if the command does not fit the current state and so changed nothing. <paramref name="taken"/> is the number of slots that a Leave or Adopt command changed.
+    /// False if the command does not fit the current state and so changed no slot. <paramref name="taken"/> is the number of slots that a Leave or Adopt command changed.
     /// </returns>
     private bool ApplySlots(in CommandView view, out int taken)
     {
@@ -234,8 +267,7 @@ public sealed partial class KeyValueStore
         {
             // Commands at the source of a move.
             case CommandKind.Hand when now.Phase == SlotPhase.Leaving && now.Epoch == command.Epoch && now.Transfer.Peer == command.Peer:
-                ExpireKeys(command.Slot, DueKind.Date, int.MaxValue); // the target would not know that their date has passed
-                ExpireFieldsIn(command.Slot, DueKind.Date, new PassedTime(0, 0, clocks.PassedDate), int.MaxValue);
+                if (!TryExpirePassedDates(command.Slot)) return false;
                 ownership[command.Slot] = new SlotState(SlotPhase.Handed, command.Epoch + 1, now.Transfer);
                 StopClock(command.Slot);
                 return true;
@@ -268,6 +300,16 @@ public sealed partial class KeyValueStore
             default:
                 return false;
         }
+    }
+
+    /// <summary>Deletes what has a passed date, because the target would not know that date. Returns false if some is left.</summary>
+    private bool TryExpirePassedDates(int slot)
+    {
+        bool isBounded = FeatureLevel >= FeatureGates.BoundedHandOver;
+        int most = isBounded ? ExpiredAtHandOver : int.MaxValue;
+        most -= ExpireKeys(slot, DueKind.Date, most);
+        most -= ExpireFieldsIn(slot, DueKind.Date, new PassedTime(0, 0, clocks.PassedDate), most);
+        return !isBounded || most > 0;
     }
 
     private static bool IsStream(in SlotCommand command, in SlotState now) =>

@@ -33,8 +33,8 @@ public sealed partial class KeyValueStore
     /// <summary>True while items of removed collections still take memory.</summary>
     public bool HasDroppedItems => sweeping.Count > 0;
 
-    /// <summary>True if these items should go quickly. Not beside a snapshot or a backup, which must keep each deleted item.</summary>
-    public bool HurriesDroppedItems => HasDroppedItems && !table.IsCaptured;
+    /// <summary>True if these items should go quickly. Not beside a snapshot, a backup or a move, which must note each one.</summary>
+    public bool HurriesDroppedItems => HasDroppedItems && !table.IsCaptured && !IsExportFarBehind;
 
     /// <summary>True if records wait for their deletion, so that a leader should propose the next time entry at once.</summary>
     public bool IsBehind => due.NextAt <= time.Applied || (hasFieldsLeft && HasExpired) || HurriesDroppedItems || HasFlushedKeys;
@@ -268,7 +268,7 @@ public sealed partial class KeyValueStore
         DropItemsOf(slot, key);
         table.Remove(slot, key);
         Revision++;
-        NoteChange(slot, key);
+        NoteChange(slot, key, isRemoval: true);
         ExpiredKeys++;
         if (Scope.OfKey(key) is { IsApplication: true } owner)
             ExpiredKeysByApplication[owner] = ExpiredKeysByApplication.GetValueOrDefault(owner) + 1;

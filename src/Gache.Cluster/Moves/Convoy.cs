@@ -10,7 +10,7 @@ namespace Gache.Cluster.Moves;
 
 /// <summary>Lets the moves of several slots share their entries and calls. Each move runs as if it were alone.</summary>
 /// <remarks>
-/// A move has one write or call under way at a time. It waits until every other move has one, too, or has left.
+/// A write or call waits until there are as many as moves that have not left. A small slot has one at a time.
 /// Then all go together. A single write or call goes without a bundle.
 /// </remarks>
 /// <param name="replica">The replica of this node.</param>
@@ -18,7 +18,8 @@ namespace Gache.Cluster.Moves;
 /// <param name="bundleBytes">The most bytes of the commands in one entry or call. A larger command goes alone.</param>
 internal sealed class Convoy(Replica replica, int moves, int bundleBytes)
 {
-    private static readonly Refusal Outdated = new(RefusalCode.Outdated, "the slot's migration state or epoch has changed");
+    /// <summary>The refusal of a command that does not fit its slot's state.</summary>
+    public static readonly Refusal Outdated = new(RefusalCode.Outdated, "the slot's migration state or epoch has changed");
 
     private readonly Lock gate = new();
     private readonly List<Write> writes = [];

@@ -15,7 +15,10 @@ public sealed record MoveOptions
     /// <summary>The bytes in a chunk of a slot's stream. One record may exceed it.</summary>
     public int ChunkBytes { get; init; } = 64 * 1024;
 
-    /// <summary>The records that one entry deletes.</summary>
+    /// <summary>The chunks of one slot that may be under way at once.</summary>
+    public int ChunksAtOnce { get; init; } = 8;
+
+    /// <summary>The records that one entry deletes at first. A slot that needs more entries doubles that, three times.</summary>
     public int RecordsASlice { get; init; } = 256;
 
     /// <summary>Ticks before a slot is tried again after a failure. Each further failure doubles them, up to <see cref="MaxRestTicks"/>.</summary>

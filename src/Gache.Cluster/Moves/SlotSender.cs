@@ -2,6 +2,7 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
 using Gache.Store.Paging;
@@ -23,6 +24,7 @@ internal sealed class SlotSender(
     Func<Replica?> replica, IShardFinder shards, MovePartners partners, KeptCopies copies, TickClock clock, MoveOptions options, Action<int, ShardId, ulong> confirmed, ILogger logger)
 {
     private const int AttemptBits = 24;
+    private const int MaxSliceDoublings = 3;
     private long moved;
     private int era; // no move of an earlier one may delete a copy
     private long heldUntilTick;
@@ -99,31 +101,15 @@ internal sealed class SlotSender(
         SlotExport export = await own.InspectAsync(store => store.BeginExport(slot)).ConfigureAwait(false);
         try
         {
-            ulong chunk = 0;
-            while (true)
-            {
-                // Hand the slot over when little is left. From then on writes are refused, and the rest is sent while nobody serves the slot.
-                (byte[] records, bool isNearlyDone, bool hasFailed) = await ReadAsync(own, export, isLast: false).ConfigureAwait(false);
-                if (hasFailed) return "the slot's keys change faster than they can be sent";
-                if (records.Length > 0 && await SendAsync(convoy, target, begin, chunk++, isHanded, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
-                if (isNearlyDone) break;
-            }
+            var chunks = new ChunkWindow(
+                begin, options.ChunksAtOnce,
+                chunk => AskLeaderAsync(convoy, CallKind.ImportChunk, target, chunk),
+                chunk => InsistAsync(convoy, stream, CallKind.ImportChunk, target, chunk));
+            string? why = isHanded ? null : await HandOverAsync(convoy, export, chunks, state).ConfigureAwait(false);
+            if (why is null && (isHanded || !Planted.Is(PlantedFault.TakenWithoutChecksum)))
+                why = await SendAsync(own, export, chunks, leaving: null).ConfigureAwait(false);
 
-            if (!isHanded)
-            {
-                var hand = new SlotCommand(CommandKind.Hand, slot, state.Epoch, target);
-                if (await convoy.WriteAsync(hand.Encode(), WhyHeld).ConfigureAwait(false) is { } refusal)
-                    return refusal.Detail; // the applied state shows the outcome
-            }
-
-            while (!Planted.Is(PlantedFault.TakenWithoutChecksum))
-            {
-                (byte[] records, bool isAll, bool hasFailed) = await ReadAsync(own, export, isLast: true).ConfigureAwait(false);
-                if (hasFailed) return "this node's data was replaced while the slot was being sent";
-                if (records.Length > 0 && await SendAsync(convoy, target, begin, chunk++, isHanded: true, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
-                if (isAll) break;
-            }
-
+            if (why is not null) return why;
             SlotCommand takeOver = await own.InspectAsync(store => begin with
             {
                 Kind = CommandKind.TakeOver,
@@ -143,12 +129,56 @@ internal sealed class SlotSender(
         return await ConfirmAsync(convoy, slot, target, epoch, begun).ConfigureAwait(false);
     }
 
-    private Task<(byte[] Records, bool IsDone, bool HasFailed)> ReadAsync(Replica own, SlotExport export, bool isLast) =>
-        own.InspectAsync(_ =>
+    /// <summary>Streams a slot until little is left, and hands it over. The rest must be sent while nobody serves the slot.</summary>
+    private async Task<string?> HandOverAsync(Convoy convoy, SlotExport export, ChunkWindow chunks, SlotState state)
+    {
+        (Replica own, int slot) = (convoy.Replica, export.SlotNumber);
+        byte[] hand = new SlotCommand(CommandKind.Hand, slot, state.Epoch, state.Transfer.Peer).Encode();
+        while (true)
         {
-            ColdDataException.ThrowIfAwaited(export.Load(options.ChunkBytes));
-            return (export.Next(options.ChunkBytes), isLast ? export.IsCaughtUp : export.IsNearlyCaughtUp, export.HasFailed);
-        });
+            if (await SendAsync(own, export, chunks, state).ConfigureAwait(false) is { } why) return why;
+
+            // Below this level a hand-over deletes all keys whose date has passed, however many they are. So time entries go first.
+            bool mustWait = own.Status.FeatureLevel < FeatureGates.BoundedHandOver
+                && await own.InspectAsync(store => store.HasPassedDates(slot)).ConfigureAwait(false);
+            if (mustWait)
+            {
+                if (!Leads(own, chunks.Stream)) return "this node does not lead its shard any more";
+                await clock.NextAsync().ConfigureAwait(false);
+                continue;
+            }
+
+            // Apply refuses the hand-over if many such keys are left. If the slot's state has changed instead, the next read ends the loop.
+            Refusal? refusal = await convoy.WriteAsync(hand, WhyHeld).ConfigureAwait(false);
+            if (refusal?.Code != RefusalCode.Outdated) return refusal?.Detail; // the applied state shows the outcome
+        }
+    }
+
+    /// <summary>Sends records, and waits until the target has committed them.</summary>
+    /// <param name="own">The replica of this node.</param>
+    /// <param name="export">Reads the records.</param>
+    /// <param name="chunks">Sends them.</param>
+    /// <param name="leaving">The state of a slot that is still served; then a few records may be left. Null if it is handed over.</param>
+    private async Task<string?> SendAsync(Replica own, SlotExport export, ChunkWindow chunks, SlotState? leaving)
+    {
+        for (bool isDone = false; !isDone;)
+        {
+            (byte[] records, isDone, string? why) = await own.InspectAsync(store => Read(store, export, leaving)).ConfigureAwait(false);
+            if (why is not null) return why;
+            MoveAnswer answer = await chunks.SendAsync(records, isHanded: leaving is null, isLast: isDone).ConfigureAwait(false);
+            if (answer != MoveAnswer.Done) return Words(answer);
+        }
+
+        return null;
+    }
+
+    private (byte[] Records, bool IsDone, string? WhyNot) Read(KeyValueStore store, SlotExport export, SlotState? leaving)
+    {
+        if (leaving is { } state && store.SlotAt(export.SlotNumber) != state) return ([], false, Convoy.Outdated.Detail);
+        if (export.HasFailed) return ([], false, "the target shard has fallen too far behind, or this node's data was replaced");
+        ColdDataException.ThrowIfAwaited(export.Load(options.ChunkBytes));
+        return (export.Next(options.ChunkBytes), leaving is null ? export.IsCaughtUp : export.IsNearlyCaughtUp, null);
+    }
 
     private string? WhyHeld() => IsHeld ? "a backup is being taken; the move continues after it" : null;
 
@@ -202,9 +232,9 @@ internal sealed class SlotSender(
     /// <summary>Deletes the records of a slot that this shard no longer owns. Each entry deletes only some, so that other writes can go between them.</summary>
     public async Task<string?> CleanAsync(Convoy convoy, int slot, ulong epoch, Func<string?>? whyNot = null)
     {
-        while (true)
+        for (int doublings = 0; ; doublings = Math.Min(doublings + 1, MaxSliceDoublings))
         {
-            var release = new SlotCommand(CommandKind.Release, slot, epoch, Number: (ulong)options.RecordsASlice);
+            var release = new SlotCommand(CommandKind.Release, slot, epoch, Number: (ulong)options.RecordsASlice << doublings);
             if (await convoy.WriteAsync(release.Encode(), whyNot).ConfigureAwait(false) is { } refusal)
                 return refusal.Code == RefusalCode.Outdated ? null : refusal.Detail;
             if (convoy.Replica.SlotPhaseOf(slot) != SlotPhase.Cleaning) return null;
@@ -233,12 +263,6 @@ internal sealed class SlotSender(
     public static async Task<string?> WriteAsync(Convoy convoy, SlotCommand command) =>
         (await convoy.WriteAsync(command.Encode()).ConfigureAwait(false))?.Detail;
 
-    private Task<MoveAnswer> SendAsync(Convoy convoy, ShardId target, SlotCommand begin, ulong chunk, bool isHanded, byte[] records)
-    {
-        SlotCommand import = begin with { Kind = CommandKind.Import, Number = chunk, Checksum = isHanded ? SlotCommand.Handed : 0 };
-        return InsistAsync(convoy, begin.Stream, CallKind.ImportChunk, target, import.Encode(records));
-    }
-
     /// <summary>Asks the target's current leader. Repeats the call for a while if the target cannot answer now. Every step may be sent twice, and a new
     /// stream would send the whole slot again.</summary>
     private async Task<MoveAnswer> InsistAsync(Convoy convoy, ulong stream, CallKind kind, ShardId target, byte[] command)
@@ -246,13 +270,16 @@ internal sealed class SlotSender(
         long until = clock.Now + options.InsistTicks;
         while (true)
         {
-            MoveAnswer answer = partners.LeaderOf(target) is { } peer
-                ? await AskAsync(convoy, peer, kind, target, command, options.Call).ConfigureAwait(false)
-                : MoveAnswer.None;
+            MoveAnswer answer = await AskLeaderAsync(convoy, kind, target, command).ConfigureAwait(false);
             if (answer is not (MoveAnswer.None or MoveAnswer.Later) || clock.Now >= until || !Leads(convoy.Replica, stream)) return answer;
             await clock.NextAsync().ConfigureAwait(false);
         }
     }
+
+    private Task<MoveAnswer> AskLeaderAsync(Convoy convoy, CallKind kind, ShardId target, byte[] command) =>
+        partners.LeaderOf(target) is { } peer
+            ? AskAsync(convoy, peer, kind, target, command, options.Call)
+            : Task.FromResult(MoveAnswer.None);
 
     private static Task<MoveAnswer> AskAsync(
         Convoy convoy, ClusterPeer peer, CallKind kind, ShardId target, byte[] command, TimeSpan timeout) =>

@@ -132,7 +132,7 @@ internal sealed class CommandRunner
     {
         long began = router.Time.GetTimestamp();
         await RunAsync(own, [operation], new(MayGoOn) { Level = level, Until = gone }).ConfigureAwait(false);
-        while (operation is { WasForwarded: true, Result.FoundQueueFull: true } && MayGoOn())
+        while (operation is { WasForwarded: true, Result.FoundQueueFull: true } or { Result.MustSlowDown: true } && MayGoOn())
         {
             // A leader takes every forwarded command for one of a Redis client, which gets only a part of its queue.
             await router.Loop.PauseAsync();

@@ -83,6 +83,9 @@ internal readonly record struct ShardResult(
     /// <summary>True if the operation was refused because the replica's queue is full.</summary>
     public bool FoundQueueFull => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.QueueFull };
 
+    /// <summary>True if the operation's keys must wait a moment, for eviction or for a move.</summary>
+    public bool MustSlowDown => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.AwaitsEviction };
+
     /// <summary>True if the operation was refused for lack of memory that all clients share.</summary>
     public bool FoundNoMemory => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.Other };
 

@@ -198,6 +198,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
 
         if (host.Router.Cluster is not null && host.Router.RouteOf(slot).Kind != RouteKind.Here) return false;
         if (Own.ItemWaits?.MayHave(slot, key.Span) is true) return false; // only a rehearsal leaves blocked clients their items
+        if (host.Router.Cluster?.HasSlowedWritersOf(slot) is true) return false; // a plain write would wait with its turn
         var options = new PlainOptions(host.Settings.MaxValueBytes)
         {
             Prefix = key[..^command.Args[1].Length], TtlsRun = Own.Status.FeatureLevel >= FeatureGates.RunningTtls,

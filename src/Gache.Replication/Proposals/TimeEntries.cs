@@ -33,7 +33,8 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
     public bool IsDue => overdue.NeedEntry || (HasExpiries && MayFollowLast && MillisecondsToNext() == 0 && !AwaitsDisk());
 
     /// <summary>If more had expired at once than one entry deletes, the next entry follows as soon as the last one is applied.</summary>
-    private bool MayFollowLast => state.AppliedIndex >= lastIndex && (store.IsBehind || state.Since(lastTick) >= EveryTicks);
+    private bool MayFollowLast =>
+        state.AppliedIndex >= lastIndex && ((store.IsBehind && !store.IsExportFarBehind) || state.Since(lastTick) >= EveryTicks);
 
     private bool HasExpiries => store.NextDueMilliseconds != ulong.MaxValue || store.HasDates;
 

@@ -15,7 +15,7 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
     private readonly WaitingSince waitingSince = new();
     private readonly Queue<Batch> batches = new(); // not committed yet, in order; never more than there are proposed writes
     private Queue<WriteOperation> waiting = new();
-    private Queue<WriteOperation> held = new(); // they wait for the search indexes or the disk, and came before those in waiting
+    private Queue<WriteOperation> held = new(); // they wait for the search indexes, the disk or a move, and came before those in waiting
     private RecentMinimum commitTimes = new(Count: 32);
     private long committedAt; // when the last batch was committed; 0 before the first
 

@@ -58,6 +58,9 @@ public static class FeatureGates
     /// <summary>An application's prefix does not count for the length of a key in a transaction, or of a prefix that is deleted.</summary>
     public const uint PrefixedKeys = 11;
 
+    /// <summary>A slot is not handed over while many of its dates have passed. A peer without this deletes all those keys at once.</summary>
+    public const uint BoundedHandOver = 11;
+
     /// <summary>Small plain writes share an entry of the log.</summary>
     public const uint JoinedWrites = 11;
 

@@ -535,6 +535,9 @@ public enum CommandEnd
     /// <summary>The same, but the application's cache is being evicted. The command may run later.</summary>
     AwaitsEviction,
 
+    /// <summary>The command reaches a slot whose move must catch up with its writers. It may run later.</summary>
+    AwaitsMove,
+
     /// <summary>The command needs data that is only on disk, and that cannot be read.</summary>
     Unreadable,
 

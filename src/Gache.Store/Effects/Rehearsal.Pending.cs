@@ -23,6 +23,9 @@ public sealed partial class Rehearsal
     private bool hasReachedRange; // the present command
     private bool restsOnChanges; // the present command has reached a changed slot
 
+    /// <summary>The slots that no command may reach now (<see cref="KeyValueStore.SlotsToSlow"/>); null for none.</summary>
+    public IReadOnlyList<int>? SlowedSlots { get; set; }
+
     /// <summary>Returns the work of <see cref="Follow"/> in changed records; null if no rehearsal can follow the command.</summary>
     /// <param name="command">A pending command.</param>
     /// <param name="date">The present date. A later one comes from a clock that was wrong, and must not pass from entry to entry.</param>
@@ -61,6 +64,7 @@ public sealed partial class Rehearsal
     private protected override void Reach(int firstSlot, int lastSlot, ReadOnlySpan<byte> key = default)
     {
         bool isRange = firstSlot != lastSlot;
+        if (!isRange && SlowedSlots?.Contains(firstSlot) is true) Refuse(CommandEnd.AwaitsMove);
         bool mayMeetWrite = unsettled.Count > 0 && (isRange || unsettledSlots.Contains(firstSlot));
         if (mayMeetWrite && (key.IsEmpty || unsettled.Contains(XxHash3.HashToUInt64(key)))) Refuse(CommandEnd.EntryFull);
         restsOnChanges |= isAnySlotChanged && (isRange || areAllSlotsChanged || changedSlots[firstSlot]);

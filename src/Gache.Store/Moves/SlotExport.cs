@@ -14,25 +14,25 @@ namespace Gache.Store.Moves;
 /// </remarks>
 public sealed class SlotExport : IDisposable
 {
-    /// <summary>The maximum number of keys that wait to be read again. If there are more, the export fails and must start again.</summary>
-    public const int MaxChangedKeys = 65_536;
-
-    /// <summary>The maximum size of those keys, in bytes.</summary>
-    public const int MaxChangedBytes = 16 << 20;
+    /// <summary>The keys that wait to be read again may have so many bytes, beside those of one entry. Above that the export fails.</summary>
+    private const int MaxChangedBytes = 32 << 20;
 
     private const int RecordsASlice = 2_048;
     private const int FewKeys = 64;
-    private const int ManyKeys = MaxChangedKeys / 8; // these are read again before the rest, so that a slow reader does not fail
-    private const int ManyBytes = MaxChangedBytes / 8;
+    private const int ManyKeys = 8_192; // these are read again before the rest, so that a slow reader does not fail
+    private const int ManyBytes = 2 << 20;
 
     private readonly KeyValueStore store;
     private readonly SlotTable table;
-    private readonly HashSet<byte[]> changed = new(ByteKeys.Instance); // 1 byte for the tree, then the key
-    private readonly Queue<byte[]> order = new(); // the same keys, in the order of their changes
+    private readonly ResendQueue changed = new(); // 1 byte for the tree, then the key
+    private readonly WriteThrottle throttle = new();
     private byte[] last = [];
     private int tree; // the one that is being read
-    private int changedBytes;
+    private int written; // the records in the present result
+    private (ulong Index, long Bytes) entry; // the latest that has added changed keys
+    private long mostBytesOfEntry;
     private LoadRounds rounds;
+    private volatile bool hasSlowedWriters;
 
     internal SlotExport(KeyValueStore store, SlotTable table, int slot)
     {
@@ -46,14 +46,20 @@ public sealed class SlotExport : IDisposable
     public bool IsCaughtUp => IsWalked && changed.Count == 0 && !HasFailed;
 
     /// <summary>True if so few records are left that a short pause for them is not noticed while the slot is handed over.</summary>
-    public bool IsNearlyCaughtUp => IsWalked && changed.Count <= FewKeys;
+    public bool IsNearlyCaughtUp => IsWalked && changed.Count <= Math.Max(FewKeys, throttle.ChunkRecords);
 
     /// <summary>True if the export must start again: too many keys changed, the state was replaced, or a newer export of the slot started.</summary>
     public bool HasFailed { get; private set; }
 
+    /// <summary>True once the slot's writers have had to wait for this export. Any thread may read it.</summary>
+    internal bool HasSlowedWriters => hasSlowedWriters;
+
+    /// <summary>True if so many records must be read again that expired and dropped ones should not be deleted in a hurry.</summary>
+    internal bool IsFarBehind => changed.Count >= 2 * ManyKeys || changed.Bytes >= 2 * ManyBytes;
+
     private bool IsWalked => tree >= Trees.Count;
 
-    private bool IsWalking => !IsWalked && changed.Count < ManyKeys && changedBytes < ManyBytes;
+    private bool IsWalking => !IsWalked && changed.Count < ManyKeys && changed.Bytes < ManyBytes;
 
     /// <summary>Begins to read the next records from disk. Returns a read that <see cref="Next"/> should wait for, or null.</summary>
     /// <param name="maxBytes">The maximum length of its result, in bytes.</param>
@@ -64,7 +70,7 @@ public sealed class SlotExport : IDisposable
         long bytes = (maxBytes / 4 * 5L) + BlockSizes.MaxBytes;
         Loads needed = LoadWalk(bytes, isGuess: false, out bool endsInSlice);
         LoadWalk(3 * bytes, isGuess: true, out _);
-        foreach (byte[] kept in order.Take(endsInSlice || !IsWalking ? RecordsASlice : 0))
+        foreach (byte[] kept in changed.First.Take(endsInSlice || !IsWalking ? RecordsASlice : 0))
         {
             BlockRecord? record = table.Blocks.Load(TreeOf(kept), kept.AsSpan(1), ref needed);
             if (record is { } found) store.Pager.Values.Load(found, ref needed);
@@ -79,9 +85,10 @@ public sealed class SlotExport : IDisposable
     /// <returns>Encoded records, or empty if there are none now.</returns>
     public byte[] Next(int maxBytes)
     {
-        rounds = default;
+        (rounds, written) = (default, 0);
         var records = new ByteWriter(4_096);
         Write(records, maxBytes);
+        if (written > 0) throttle.NoteExported(written, (int)Math.Clamp((long)written * maxBytes / records.Length, 1, RecordsASlice));
         return records.Written.ToArray();
     }
 
@@ -108,15 +115,15 @@ public sealed class SlotExport : IDisposable
 
         while (changed.Count > 0 && left-- > 0)
         {
-            byte[] kept = order.Peek();
+            byte[] kept = changed.Peek();
             int keptTree = TreeOf(kept);
             ReadOnlySpan<byte> key = kept.AsSpan(1);
             bool fits = table.Blocks.TryFind(keptTree, key, out BlockRecord present)
                 ? MovedRecords.TryAppend(records, keptTree, present, maxBytes)
                 : MovedRecords.TryAppend(records, new MovedRecord(keptTree, key) { IsRemoved = true }, maxBytes);
             if (!fits) break;
-            changed.Remove(order.Dequeue());
-            changedBytes -= kept.Length;
+            changed.Dequeue();
+            written++;
         }
     }
 
@@ -133,6 +140,7 @@ public sealed class SlotExport : IDisposable
             if (!MovedRecords.TryAppend(records, tree, cursor.Record, maxBytes)) break;
             record = cursor.Record;
             isAny = true;
+            written++;
         }
 
         if (isAny) last = record.Key.ToArray();
@@ -142,26 +150,42 @@ public sealed class SlotExport : IDisposable
     /// <inheritdoc/>
     public void Dispose() => store.End(this);
 
-    /// <summary>Notes that a record of the slot changed, unless the record is still to be read.</summary>
-    internal void Changed(int changedTree, ReadOnlySpan<byte> key)
+    /// <summary>Returns true if the slot's writers must wait at this store time, because the export is behind.</summary>
+    internal bool SlowsWriters(ulong storeTime)
     {
+        bool isClosed = !HasFailed && throttle.IsClosed(storeTime, changed.HasOverflowed);
+        if (isClosed) hasSlowedWriters = true;
+        return isClosed;
+    }
+
+    /// <summary>Notes that a record of the slot changed. It is read again, unless it is still to be read.</summary>
+    /// <param name="changedTree">Its tree.</param>
+    /// <param name="key">Its key.</param>
+    /// <param name="isRemoval">True if the change only takes data away. Such changes end by themselves, so they slow no writer.</param>
+    internal void Changed(int changedTree, ReadOnlySpan<byte> key, bool isRemoval)
+    {
+        if (HasFailed) return;
         bool isStillToCome = changedTree > tree || (changedTree == tree && key.SequenceCompareTo(last) > 0);
-        if (isStillToCome || HasFailed) return;
-        Span<byte> named = LongKeys.BufferFor(1 + key.Length, stackalloc byte[1 + StoreLimits.MaxKeyBytes]);
-        named[0] = (byte)(changedTree / Slot.Count);
-        key.CopyTo(named[1..]);
-        if (changed.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(named)) return;
-        byte[] kept = named.ToArray();
-        changed.Add(kept);
-        order.Enqueue(kept);
-        changedBytes += kept.Length;
-        if (changed.Count > MaxChangedKeys || changedBytes > MaxChangedBytes) Fail();
+        if (!isStillToCome && !TryQueue(changedTree, key)) return;
+        if (!isRemoval) throttle.NoteChange(); // also ahead of the walk, which could otherwise follow new keys for ever
     }
 
     internal void Fail()
     {
         HasFailed = true;
         changed.Clear();
-        order.Clear();
+    }
+
+    /// <summary>Queues a key that must be read again. Returns false if it is queued already.</summary>
+    private bool TryQueue(int changedTree, ReadOnlySpan<byte> key)
+    {
+        Span<byte> named = LongKeys.BufferFor(1 + key.Length, stackalloc byte[1 + StoreLimits.MaxKeyBytes]);
+        named[0] = (byte)(changedTree / Slot.Count);
+        key.CopyTo(named[1..]);
+        if (!changed.Add(named)) return false;
+        entry = (store.AppliedIndex, named.Length + (entry.Index == store.AppliedIndex ? entry.Bytes : 0));
+        mostBytesOfEntry = Math.Max(mostBytesOfEntry, entry.Bytes);
+        if (changed.Bytes > MaxChangedBytes + mostBytesOfEntry) Fail();
+        return true;
     }
 }
