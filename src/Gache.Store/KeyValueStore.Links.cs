@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Commands;
 using Gache.Store.Links;
 using Gache.Store.Transactions;
 
@@ -9,6 +10,10 @@ public sealed partial class KeyValueStore
 {
     /// <summary>The links between slots.</summary>
     public SlotLinks Links { get; } = new();
+
+    /// <summary>Returns the owner that a link to a key names.</summary>
+    internal Scope LinkOwnerOf(ReadOnlySpan<byte> key) =>
+        FeatureLevel >= FeatureGates.OwnedLinks && Scope.OfKey(key) is { IsApplication: true } owner ? owner : Scope.Ordinary;
 
     private ApplyResult ApplyLinks(ReadOnlySpan<byte> command)
     {
@@ -27,11 +32,12 @@ public sealed partial class KeyValueStore
         foreach (TxnOperationAt one in txn.Else) Meet(txn.Slot, one.Slot, txn.KeyOf(one));
         if (others is null) return;
         ReadOnlySpan<byte> first = txn.Compare is [var compared, ..] ? txn.KeyOf(compared) : txn.KeyOf(txn.Then.Concat(txn.Else).First());
-        Links.NoteNew(LinkKind.Required, "POST /txn", (txn.Slot, LinkExample.PrefixOf(first)), others, time.Applied);
+        Links.NoteNew(LinkKind.Required, LinkOwnerOf(first), "POST /txn", (txn.Slot, LinkExample.PrefixOf(first)), others, time.Applied);
 
         void Meet(int firstSlot, int slot, ReadOnlySpan<byte> key)
         {
-            if (Links.TryUnite(LinkKind.Required, firstSlot, slot, time.Applied)) (others ??= []).Add((slot, LinkExample.PrefixOf(key)));
+            var link = new SlotLink(LinkKind.Required, firstSlot, slot) { Owner = LinkOwnerOf(key) };
+            if (Links.TryUnite(link, time.Applied)) (others ??= []).Add((slot, LinkExample.PrefixOf(key)));
         }
     }
 }

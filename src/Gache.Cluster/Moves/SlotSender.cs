@@ -94,7 +94,8 @@ internal sealed class SlotSender(
         if (answer != MoveAnswer.Done) return Words(answer);
 
         // The target must not part these slots later, and this shard may be retired by then.
-        byte[]? links = await own.InspectAsync(store => store.Links.CommandFor(slot, store.StoreTimeMilliseconds)).ConfigureAwait(false);
+        byte[]? links = await own.InspectAsync(store => store.Links.CommandFor(slot, store.StoreTimeMilliseconds, peer.FeatureLevel))
+            .ConfigureAwait(false);
         if (links is not null) answer = await InsistAsync(convoy, stream, CallKind.ImportLinks, target, links).ConfigureAwait(false);
         if (answer != MoveAnswer.Done) return Words(answer);
 

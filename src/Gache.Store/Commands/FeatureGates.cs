@@ -61,6 +61,12 @@ public static class FeatureGates
     /// <summary>A slot is not handed over while many of its dates have passed. A peer without this deletes all those keys at once.</summary>
     public const uint BoundedHandOver = 11;
 
+    /// <summary>A link between slots names its application. A peer without this cannot read such a link.</summary>
+    public const uint OwnedLinks = 11;
+
+    /// <summary>The SCAN of a script may end a page inside a slot. A peer without this refuses such a cursor.</summary>
+    public const uint ScriptCursors = 11;
+
     /// <summary>Small plain writes share an entry of the log.</summary>
     public const uint JoinedWrites = 11;
 

@@ -50,6 +50,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
 
     private readonly CommandMeter meter = new();
     private List<(int Slot, string Prefix)>? newLinks;
+    private Scope linkOwner;
     private LinkKind? linking; // of the present command; null if its links are not noted
     private BitArray? namedSlots; // of the present command, if its links are required
     private Queue<ReadOnlyMemory<byte>>? named; // by the present long command, and not read ahead yet
@@ -213,7 +214,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <param name="firstKey">Its first key; empty if it names none.</param>
     public void NoteLinks(string command, ReadOnlySpan<byte> firstKey)
     {
-        store.Links.NoteNew(linking!.Value, command, (FirstSlot, LinkExample.PrefixOf(firstKey)), newLinks!, Now.StoreTime);
+        store.Links.NoteNew(linking!.Value, linkOwner, command, (FirstSlot, LinkExample.PrefixOf(firstKey)), newLinks!, Now.StoreTime);
         newLinks = null;
     }
 
@@ -453,9 +454,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private void Link(int slot, ReadOnlySpan<byte> key)
     {
         if (linking is not { } kind || IsRefused || !IsServed(slot) || Databases.Of(key) == Databases.None) return;
-        if (store.Links.TryUnite(kind, FirstSlot, slot, Now.StoreTime)) (newLinks ??= []).Add((slot, LinkExample.PrefixOf(key)));
-        if (kind == LinkKind.Required && !namedSlots![slot])
-            store.Links.Note(new SlotLink(LinkKind.Undeclared, FirstSlot, slot), Now.StoreTime);
+        var link = new SlotLink(kind, FirstSlot, slot) { Owner = linkOwner = store.LinkOwnerOf(key) };
+        if (store.Links.TryUnite(link, Now.StoreTime)) (newLinks ??= []).Add((slot, LinkExample.PrefixOf(key)));
+        if (kind == LinkKind.Required && !namedSlots![slot]) store.Links.Note(link with { Kind = LinkKind.Undeclared }, Now.StoreTime);
     }
 
     private protected virtual void CheckLimits()

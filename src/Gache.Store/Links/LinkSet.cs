@@ -1,5 +1,3 @@
-using Gache.Primitives;
-
 namespace Gache.Store.Links;
 
 /// <summary>The groups that some links make, for each kind, and a few of these links as examples.</summary>
@@ -23,19 +21,6 @@ public sealed class LinkSet
 
     /// <summary>Returns true if two slots are in one group of a kind.</summary>
     public bool Has(LinkKind kind, int one, int other) => groups[(int)kind]?.AreUnited(one, other) is true;
-
-    /// <summary>Reads what <see cref="WriteTo"/> wrote. Returns null if it is invalid.</summary>
-    internal static LinkSet? ReadFrom(ref ByteReader reader)
-    {
-        var set = new LinkSet();
-        for (uint left = reader.ReadUInt32(); left > 0; left--)
-        {
-            if (SlotLink.ReadFrom(ref reader) is not { } link) return null;
-            set.Add(link);
-        }
-
-        return set;
-    }
 
     /// <summary>Adds a link. Returns false if its slots were in one group already.</summary>
     internal bool Add(in SlotLink link)
@@ -64,20 +49,6 @@ public sealed class LinkSet
     internal IEnumerable<SlotLink> LinksOf(int slot) => examples.Where(link => link.Other == slot).Concat(
         Enumerable.Range(0, SlotLink.Kinds).Select(kind => new SlotLink((LinkKind)kind, groups[kind]?.RootOf(slot) ?? slot, slot))
             .Where(static link => link.First != link.Other));
-
-    /// <summary>Writes the number of links (4 bytes), and the links.</summary>
-    internal void WriteTo(ByteWriter writer)
-    {
-        (int countAt, uint count) = (writer.Length, 0);
-        writer.WriteUInt32(0);
-        foreach (SlotLink link in Links())
-        {
-            link.WriteTo(writer);
-            count++;
-        }
-
-        writer.PatchUInt32(countAt, count);
-    }
 
     private bool TryRepeat(LinkExample example, int count)
     {

@@ -13,7 +13,7 @@ internal sealed class LoggedLinks
     /// <summary>So many periods count beside the present one.</summary>
     public const ulong EarlierPeriods = 4;
 
-    private readonly List<(ulong Number, LinkSet Links)> periods = [];
+    private readonly List<(ulong Number, OwnedLinks Links)> periods = [];
     private (ReadOnlyMemory<byte> Bytes, UInt128 Checksum)? encoded;
 
     /// <summary>The form in a snapshot. It is empty without links, so that snapshots keep their released form.</summary>
@@ -22,19 +22,19 @@ internal sealed class LoggedLinks
     /// <summary>The part of the state's checksum; 0 without links.</summary>
     public UInt128 Checksum => (encoded ??= Encode()).Checksum;
 
-    /// <summary>Returns true if the period of this store time has two slots in one group.</summary>
-    public bool Has(LinkKind kind, int one, int other, ulong time) =>
-        periods.Count > 0 && periods[^1].Number >= time / PeriodMilliseconds && periods[^1].Links.Has(kind, one, other);
+    /// <summary>Returns true if the period of this store time has the slots of a link in one group.</summary>
+    public bool Has(in SlotLink link, ulong time) =>
+        periods.Count > 0 && periods[^1].Number >= time / PeriodMilliseconds && periods[^1].Links.Has(link);
 
     /// <summary>Lists the sets that still count at a store time, the latest first.</summary>
-    public IEnumerable<LinkSet> SetsAt(ulong time) =>
-        periods.Where(period => Counts(period.Number, time)).Select(static period => period.Links).Reverse();
+    public IEnumerable<(Scope Owner, LinkSet Links)> SetsAt(ulong time) =>
+        periods.Where(period => Counts(period.Number, time)).Reverse().SelectMany(static period => period.Links.Sets);
 
     /// <summary>Adds the links of an entry, and forgets the periods that are over at its time.</summary>
     public void Apply(IReadOnlyList<SlotLink> links, ulong time)
     {
         periods.RemoveAll(period => !Counts(period.Number, time));
-        if (periods.Count == 0 || periods[^1].Number < time / PeriodMilliseconds) periods.Add((time / PeriodMilliseconds, new LinkSet()));
+        if (periods.Count == 0 || periods[^1].Number < time / PeriodMilliseconds) periods.Add((time / PeriodMilliseconds, new OwnedLinks()));
         foreach (SlotLink link in links) periods[^1].Links.Add(link);
         encoded = null;
     }
@@ -49,7 +49,7 @@ internal sealed class LoggedLinks
         while (reader.Remaining > 0)
         {
             ulong number = reader.ReadUInt64();
-            if (LinkSet.ReadFrom(ref reader) is not { } links || !reader.IsValid || (ulong)periods.Count > EarlierPeriods)
+            if (OwnedLinks.ReadFrom(ref reader) is not { } links || !reader.IsValid || (ulong)periods.Count > EarlierPeriods)
                 throw new SnapshotDamagedException("the snapshot's list of linked slots cannot be read");
 
             periods.Add((number, links));
@@ -62,7 +62,7 @@ internal sealed class LoggedLinks
     {
         if (periods.Count == 0) return default;
         var writer = new ByteWriter();
-        foreach ((ulong number, LinkSet links) in periods)
+        foreach ((ulong number, OwnedLinks links) in periods)
         {
             writer.WriteUInt64(number);
             links.WriteTo(writer);

@@ -32,6 +32,11 @@ public readonly record struct SlotLink(LinkKind Kind, int First, int Other, Link
     /// <summary>The number of kinds.</summary>
     internal const int Kinds = 4;
 
+    private const byte HasOwnerFlag = 0x80;
+
+    /// <summary>The owner of the keys. Below <see cref="FeatureGates.OwnedLinks"/> it is always the ordinary users.</summary>
+    public Scope Owner { get; init; }
+
     /// <summary>Encodes a command that adds links to those of a shard.</summary>
     public static byte[] EncodeCommand(IEnumerable<SlotLink> links)
     {
@@ -60,18 +65,24 @@ public readonly record struct SlotLink(LinkKind Kind, int First, int Other, Link
     /// <summary>Reads a link. Returns null if it is invalid.</summary>
     internal static SlotLink? ReadFrom(ref ByteReader reader)
     {
-        var link = new SlotLink((LinkKind)reader.ReadByte(), reader.ReadUInt16(), reader.ReadUInt16());
+        byte first = reader.ReadByte();
+        var link = new SlotLink((LinkKind)(first & ~HasOwnerFlag), reader.ReadUInt16(), reader.ReadUInt16());
+        uint application = first >= HasOwnerFlag ? reader.ReadUInt32() : 0;
+        if (application > Databases.MaxApplication) return null;
+        link = link with { Owner = Scope.Of((int)application) };
         if (reader.ReadBoolean()) link = link with { Example = new(reader.ReadText(), reader.ReadText(), reader.ReadText()) };
         bool isValid = reader.IsValid && (int)link.Kind < Kinds && link.First < Slot.Count && link.Other < Slot.Count;
         return isValid && link.Example is not { IsTooLong: true } ? link : null;
     }
 
     /// <summary>Writes kind (1 byte), both slots (2 each), whether an example follows (1), and its three texts.</summary>
+    /// <remarks>The id of an application (4 bytes) follows the slots, if the kind has its top bit set.</remarks>
     internal void WriteTo(ByteWriter writer)
     {
-        writer.WriteByte((byte)Kind);
+        writer.WriteByte((byte)((byte)Kind | (Owner.IsApplication ? HasOwnerFlag : 0)));
         writer.WriteUInt16((ushort)First);
         writer.WriteUInt16((ushort)Other);
+        if (Owner.IsApplication) writer.WriteUInt32((uint)Owner.Application);
         writer.WriteBoolean(Example is not null);
         if (Example is null) return;
         writer.WriteText(Example.Command);
@@ -98,7 +109,7 @@ public sealed record LinkExample(string Command, string FirstPrefix, string Othe
     /// <remarks>It is empty for the key of an application, because other users read it.</remarks>
     public static string PrefixOf(ReadOnlySpan<byte> key)
     {
-        if (Databases.ApplicationOf(key) > 0) return "";
+        if (Scope.OfKey(key).IsApplication) return "";
         ReadOnlySpan<byte> name = Databases.NameOf(key);
         name = name[..Math.Min(name.Length, MaxPrefixBytes)];
         int end = name.IsEmpty ? 0 : name[1..].IndexOfAny(PrefixEnds) + 1;

@@ -238,7 +238,10 @@ public sealed class DocumentedRequestsTests
         var example = new LinkExample("EVAL", "a:", "b:");
         store.Links.Note(Enumerable.Range(1, 40).SelectMany(slot =>
             (SlotLink[])[new(LinkKind.Required, 0, slot, example), new(LinkKind.Growth, 0, slot)]), time: 0);
-        return SlotReport.Of(store, time: 0, maxStoreBytes: 1 << 30);
+        return SlotReport.Of(store, time: 0, maxStoreBytes: 1 << 30) with
+        {
+            Links = [("shop", store.Links.All(0))], Applications = [new(Databases.OneSlotFlag + 1, "mail")],
+        };
     }
 
     private static void Mark(JsonShape shape, ServedDocument document, byte[] answer, List<string> wrong, string path = "/cluster/moves")

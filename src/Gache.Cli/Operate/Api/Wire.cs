@@ -153,11 +153,15 @@ internal sealed record MovesJson([property: JsonRequired] MoveJson[] Moves, [pro
 internal sealed record SlotReportJson(
     long StoreBytes, long MaxStoreBytes, bool Evicts,
     [property: JsonRequired] long[] SlotBytes, [property: JsonRequired] GroupJson[] Groups,
-    long IndexBytes = 0, long? MaxIndexBytes = null);
+    long IndexBytes = 0, long? MaxIndexBytes = null, PlacedAppJson[]? Applications = null);
+
+/// <summary>An application, with the slot of all its keys unless they are spread.</summary>
+internal sealed record PlacedAppJson([property: JsonRequired] string Name, int? Slot);
 
 /// <summary>Slots that clients use together.</summary>
 internal sealed record GroupJson(
-    [property: JsonRequired] int[][] Slots, bool Required, bool Growing, string[]? Commands, string[]? Prefixes);
+    [property: JsonRequired] int[][] Slots, bool Required, bool Growing, string[]? Commands, string[]? Prefixes,
+    string? Application = null);
 
 /// <summary>A slot that is moving.</summary>
 internal sealed record MoveJson(int Slot, string From, string To, string State);

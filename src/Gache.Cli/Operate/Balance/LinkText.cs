@@ -1,5 +1,6 @@
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
+using Gache.Cli.Terminals;
 
 namespace Gache.Cli.Operate.Balance;
 
@@ -15,10 +16,17 @@ internal static class LinkText
         if (spread.Left.Count == 0) yield break;
         yield return $"does not move {Describe(spread.Left, survey)}";
         foreach (string shard in spread.Stuck)
-            yield return $"WARNING: shard {ClusterView.Short(shard)} keeps all its slots, because too many of them are used together";
+        {
+            string kept = spread.Moves.Any(move => move.From == shard) ? "all its other slots" : "all its slots";
+            yield return $"WARNING: shard {ClusterView.Short(shard)} keeps {kept}, because too many of them are used together";
+        }
 
         yield return $"{Cure(spread.Left)}. With --split, these slots move anyway, and such commands then FAIL";
     }
+
+    /// <summary>Returns the lines about the groups that keep a slot from moving.</summary>
+    public static IEnumerable<string> OfCause(IReadOnlyList<SlotGroup> groups, SlotSurvey survey) =>
+        [$"the move would separate {Describe(groups, survey)}", Cure(groups)];
 
     /// <summary>Returns the warnings about the linked slots that a plan moves.</summary>
     /// <param name="view">The cluster before the moves.</param>
@@ -31,7 +39,16 @@ internal static class LinkText
         HashSet<string?> divided = [.. givers.Where(giver => EndApart(ClusterView.SlotsOf(giver))).Select(giver => giver.Shard)];
         SlotGroup[] parted = [.. survey.Required.Where(IsParted)];
         SlotGroup[] whole = [.. survey.Required.Where(group => !IsParted(group) && PartsOf(group).Any(part => part.Any(goal.ContainsKey)))];
-        if (parted.Length > 0) yield return $"WARNING: this plan separates {Describe(parted, survey)}. Such commands FAIL from then on";
+        if (parted.Length > 0 && goal.Keys.All(survey.ApplicationSlots.Contains) && !parted.SelectMany(PartsOf).Any(EndApart))
+        {
+            yield return $"WARNING: {Describe(parted, survey)} stay together. But about {goal.Count} in 16,384 of their future keys "
+                + "will be in the slots that move, and commands on those keys FAIL";
+        }
+        else if (parted.Length > 0)
+        {
+            yield return $"WARNING: this plan separates {Describe(parted, survey)}. Such commands FAIL from then on";
+        }
+
         if (whole.Length > 0)
         {
             yield return $"WARNING: this plan moves {Describe(whole, survey)}. Slots that are used together move to the same shard, "
@@ -59,8 +76,11 @@ internal static class LinkText
         SlotGroup[] largest = [.. groups.OrderByDescending(group => group.Slots.Length)];
         string prefixes = survey.HidesPrefixes ? "shown only to a user who may read all keys"
             : List(largest.SelectMany(group => group.Prefixes).Select(prefix => $"\"{prefix}\""));
+        string[] applications = [.. largest.SelectMany(group => group.Applications).Select(Printable.Line)];
+        string keys = applications.Length == 0 ? $"key prefixes: {prefixes}"
+            : $"applications: {List(applications)}{(largest.Any(group => group.Prefixes.Length > 0) ? $"; key prefixes: {prefixes}" : "")}";
         return $"{slots.Length} slots that multi-key commands have used together in the last month ({SlotRanges.Text(slots, MaxRanges)}; "
-            + $"commands: {List(largest.SelectMany(group => group.Commands))}; key prefixes: {prefixes})";
+            + $"commands: {List(largest.SelectMany(group => group.Commands))}; {keys})";
     }
 
     private static string Cure(IReadOnlyList<SlotGroup> groups) =>

@@ -21,16 +21,21 @@ internal enum SpreadGoal
 /// <param name="Left">The groups that stay in shards that should give slots.</param>
 internal sealed record SlotSpread(IReadOnlyList<PlannedMove> Moves, IReadOnlyList<string> Stuck, IReadOnlyList<SlotGroup> Left)
 {
+    /// <summary>So many applications are placed by their size. Smaller ones move with their ranges, so that few ranges are cut.</summary>
+    public const int MaxWeighed = 64;
+
     /// <summary>Plans the moves. Linked slots stay where they are. Those of a shard without weight go to one other shard.</summary>
     /// <param name="shards">The shards.</param>
     /// <param name="groups">The linked slots.</param>
     /// <param name="goal">What to make even.</param>
     /// <param name="bytesOf">Returns the memory of a slot.</param>
+    /// <param name="applications">The slots that hold a whole application.</param>
     public static SlotSpread Plan(
-        IReadOnlyList<ShardLoad> shards, IReadOnlyList<SlotGroup> groups, SpreadGoal goal, Func<int, long> bytesOf)
+        IReadOnlyList<ShardLoad> shards, IReadOnlyList<SlotGroup> groups, SpreadGoal goal, Func<int, long> bytesOf,
+        IReadOnlySet<int> applications)
     {
         IReadOnlyList<PlannedMove> ideal = PlanOf(shards);
-        if (groups.Count == 0) return new SlotSpread(ideal, [], []);
+        if (groups.Count + applications.Count == 0) return new SlotSpread(ideal, [], []);
         Func<int, long> sizeOf = goal == SpreadGoal.Memory ? bytesOf : static _ => 1;
         int[] before = RebalancePlanner.OwnersOf(shards), owners = [.. before];
         long[] shares = goal == SpreadGoal.Memory ? MemoryPlanner.Shares(shards, bytesOf)
@@ -45,6 +50,14 @@ internal sealed record SlotSpread(IReadOnlyList<PlannedMove> Moves, IReadOnlyLis
         HashSet<int> closed = [.. groups.Where(group => group.IsGrowing).SelectMany(group => group.Slots).Select(slot => owners[slot])];
         int[] stuck = [.. Enumerable.Range(0, shards.Count).Where(i => shards[i].Weight > 0 && IsStuck(i))];
         closed.UnionWith(stuck);
+
+        // An application may leave such a shard, too. It takes only one slot away, which no known link uses.
+        int[] free = [.. applications.Where(slot => owners[slot] >= 0 && !IsPinned(slot)).OrderByDescending(bytesOf).ThenBy(slot => slot)];
+        HashSet<int> movable = goal == SpreadGoal.Memory ? [.. free] : [];
+        HashSet<int> weighed = goal != SpreadGoal.Slots ? []
+            : [.. free.Where((slot, rank) => rank < MaxWeighed || closed.Contains(owners[slot]))];
+        long[] fixedBytes = [.. Pinned().Select(shard => shard.Pinned.Except(weighed).Sum(bytesOf))];
+        ApplicationSpread.Place(shards, weighed, owners, fixedBytes, bytesOf);
         foreach (PlannedMove move in PlanOf(Pinned()))
         {
             int taker = shards.Select(shard => shard.Id).ToList().IndexOf(move.To);
@@ -71,9 +84,13 @@ internal sealed record SlotSpread(IReadOnlyList<PlannedMove> Moves, IReadOnlyLis
         ShardLoad[] Pinned() => [.. shards.Select((shard, i) =>
         {
             int[] slots = [.. Enumerable.Range(0, SlotRanges.Count).Where(slot => owners[slot] == i)];
-            HashSet<int> stay = [.. slots.Where(slot => closed.Contains(i) || pinned.Contains(slot) || shard.Pinned.Contains(slot))];
+            HashSet<int> stay = [.. slots.Where(slot => IsPinned(slot) || weighed.Contains(slot) || IsClosedIn(slot))];
             return shard with { Slots = slots, Pinned = stay };
         })];
+
+        bool IsPinned(int slot) => pinned.Contains(slot) || shards[owners[slot]].Pinned.Contains(slot);
+
+        bool IsClosedIn(int slot) => closed.Contains(owners[slot]) && !movable.Contains(slot);
 
         // A shard is stuck if it lacks free slots for half of what it should give. To leave only some linked slots is no failure.
         bool IsStuck(int i)

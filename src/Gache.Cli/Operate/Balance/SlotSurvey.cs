@@ -9,7 +9,11 @@ namespace Gache.Cli.Operate.Balance;
 /// <param name="IsGrowing">True if the names of their keys keep changing, so that the next one may be in any slot of the shard.</param>
 /// <param name="Commands">Some of their commands.</param>
 /// <param name="Prefixes">The beginnings of some of their keys.</param>
-internal sealed record SlotGroup(int[] Slots, bool IsGrowing, string[] Commands, string[] Prefixes);
+internal sealed record SlotGroup(int[] Slots, bool IsGrowing, string[] Commands, string[] Prefixes)
+{
+    /// <summary>The applications whose keys they are.</summary>
+    public string[] Applications { get; init; } = [];
+}
 
 /// <summary>The memory and the links of the slots, as the leaders of all shards report them.</summary>
 internal sealed class SlotSurvey
@@ -32,7 +36,14 @@ internal sealed class SlotSurvey
         // A shard remembers links after their slots have left it, so the groups of all shards count.
         GroupJson[] groups = [.. view.Shards.SelectMany(shard => ReportOf(shard.Shard)?.Groups ?? [])];
         (Required, Atomic) = (Merge(groups.Where(group => group.Required)), Merge(groups.Where(group => !group.Required)));
+        Applications = [.. view.Shards.SelectMany(shard => ReportOf(shard.Shard)?.Applications ?? []).DistinctBy(one => one.Name)];
     }
+
+    /// <summary>The applications.</summary>
+    public IReadOnlyList<PlacedAppJson> Applications { get; }
+
+    /// <summary>The slots that hold a whole application.</summary>
+    public IReadOnlySet<int> ApplicationSlots => Applications.Select(one => one.Slot).OfType<int>().ToHashSet();
 
     /// <summary>The groups whose commands fail across shards.</summary>
     public IReadOnlyList<SlotGroup> Required { get; }
@@ -120,7 +131,10 @@ internal sealed class SlotSurvey
                 slots,
                 byRoot[slots[0]].Any(part => part.Growing),
                 [.. byRoot[slots[0]].SelectMany(part => part.Commands ?? [])],
-                [.. byRoot[slots[0]].SelectMany(part => part.Prefixes ?? [])])),
+                [.. byRoot[slots[0]].SelectMany(part => part.Prefixes ?? [])])
+            {
+                Applications = [.. byRoot[slots[0]].Select(part => part.Application).OfType<string>()],
+            }),
         ];
     }
 }

@@ -104,6 +104,7 @@ internal sealed class AppCommand
             (parse, client, cancel) => ChangeAsync(parse, client, HttpMethod.Patch, cancel),
             [name, memory, evict, connections, .. logins.All, rotate, revokeOld, revokeNew])
             .WithExamples("gache app set shop --rotate", "gache app set shop --forbid keys,flushall"),
+        AppMoveSubcommand.Create(terminal, clock).WithExamples("gache app move shop 127.0.0.1:8004"),
         Subcommand("remove", "Removes an application with all its keys", RemoveAsync, name, yes).WithExamples("gache app remove shop"),
     };
 

@@ -22,7 +22,8 @@ internal sealed class ClusterCommand
     private readonly Option<bool> dryRun = new("--dry-run") { Description = "Shows what the command would do, and changes nothing" };
     private readonly Option<bool> yes = new("--yes", "-y") { Description = "Makes the change without asking; required without a terminal" };
 
-    private ClusterCommand(Terminal terminal, TimeProvider clock)
+    /// <summary>Creates the options that the subcommands share.</summary>
+    public ClusterCommand(Terminal terminal, TimeProvider clock)
     {
         this.terminal = terminal;
         this.clock = clock;

@@ -4,6 +4,8 @@ using Gache.Cli.Operate.Act;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.Balance;
 using Gache.Cli.Operate.View;
+using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Commands;
 
@@ -92,7 +94,11 @@ internal static class MoveSubcommand
         if (plan.Intention is not { } intention) return plan;
         ShardMemory[] memory = ShardMemory.Of(view, intention.Goal, survey);
         if (memory.Select(shard => survey.WhyFailed(shard.Shard)).OfType<string>().FirstOrDefault() is { } why) return Plan.Refused(why);
-        string[] lines = [.. memory.SelectMany(shard => shard.Lines()), .. LinkText.OfMoved(view, intention.Goal, survey)];
+        string[] lines =
+        [
+            .. MovedApplications(view, survey, intention.Goal), .. memory.SelectMany(shard => shard.Lines()),
+            .. LinkText.OfMoved(view, intention.Goal, survey),
+        ];
         return Array.Find(memory, shard => shard.Overflows) is { } full
             ? Plan.Refused(full.WhyNot()) with { Findings = lines }
             : intention with { Does = [.. intention.Does, .. lines] };
@@ -171,6 +177,16 @@ internal static class MoveSubcommand
                 var dropped => $"done: {dropped} {(dropped == 1 ? "copy is" : "copies are")} deleted",
             },
         };
+
+    /// <summary>Returns a line for each shard that gets whole applications. It names the largest first.</summary>
+    private static IEnumerable<string> MovedApplications(ClusterView view, SlotSurvey survey, IReadOnlyDictionary<int, string> goal) =>
+        from application in survey.Applications
+        let slot = application.Slot ?? -1
+        where goal.ContainsKey(slot)
+        orderby survey.BytesOf(slot) descending
+        group $"{Printable.Line(application.Name)} ({ByteSize.Describe(survey.BytesOf(slot))})" by goal[slot] into moved
+        select $"moves the {(moved.Count() == 1 ? "application" : "applications")} {string.Join(", ", moved)} "
+            + $"to shard {Name(view, moved.Key)}";
 
     private static string Name(ClusterView view, string shard) => ClusterView.Name(Shard(view, shard));
 

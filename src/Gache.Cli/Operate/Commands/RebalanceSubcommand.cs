@@ -119,7 +119,7 @@ internal static class RebalanceSubcommand
                 ?? $"shard {ClusterView.Short(silent.Id)} does not report the memory of its slots");
         }
 
-        SlotSpread spread = SlotSpread.Plan(loads, splits ? [] : survey.Required, goal, survey.BytesOf);
+        SlotSpread spread = SlotSpread.Plan(loads, splits ? [] : survey.Required, goal, survey.BytesOf, survey.ApplicationSlots);
         IReadOnlyList<PlannedMove> transfers = spread.Moves;
         string[] linked = [.. LinkText.OfLeft(spread, survey)];
         if (transfers.Count == 0 && spread.Stuck.Count > 0)
@@ -132,7 +132,7 @@ internal static class RebalanceSubcommand
         int[] holes = [.. view.Owners().Index().Where(slot => slot.Item is null).Select(slot => slot.Index)];
         string unowned = string.Create(
             CultureInfo.InvariantCulture, $"slots {SlotRanges.Text(holes, MaxRanges)} ({holes.Length}) have no owner and cannot be moved: start a new shard with them (--cluster-slot)");
-        string? scattered = goal != SpreadGoal.Slots ? null : WordsOfScattered(loads);
+        string? scattered = goal != SpreadGoal.Slots ? null : WordsOfScattered(loads, survey.ApplicationSlots.Count);
         if (transfers.Count == 0)
         {
             string even = holes.Length == 0
@@ -177,10 +177,11 @@ internal static class RebalanceSubcommand
             + "rebalance again when it has a leader"));
 
     /// <summary>Returns a line that says what scattered slots cost and how to tidy them, or null if they are not scattered.</summary>
-    private static string? WordsOfScattered(ShardLoad[] loads)
+    private static string? WordsOfScattered(ShardLoad[] loads, int applications)
     {
         int ranges = RebalancePlanner.RangesOf(loads);
-        if (ranges <= RangesOfScattered * loads.Length) return null;
+        int ofApplications = 2 * Math.Min(applications, SlotSpread.MaxWeighed); // each may cut a range
+        if (ranges - ofApplications <= RangesOfScattered * loads.Length) return null;
         int moves = RebalancePlanner.Tidy(loads).Sum(transfer => transfer.Slots.Count);
         return string.Create(
             CultureInfo.InvariantCulture,

@@ -115,7 +115,8 @@ internal static class RetireSubcommand
 
         Plan PlanBy(SpreadGoal goal)
         {
-            IReadOnlyList<PlannedMove> planned = SlotSpread.Plan(loads, splits ? [] : survey.Required, goal, survey.BytesOf).Moves;
+            IReadOnlyList<PlannedMove> planned =
+                SlotSpread.Plan(loads, splits ? [] : survey.Required, goal, survey.BytesOf, survey.ApplicationSlots).Moves;
             return MoveSubcommand.Review(view, survey, MoveSubcommand.Carry(view, planned, [summary]) with { Retirement = retirement });
         }
     }

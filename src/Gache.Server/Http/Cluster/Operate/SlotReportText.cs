@@ -2,6 +2,8 @@ using System.Text.Json;
 using Gache.Node.Json;
 using Gache.Node.Operate;
 using Gache.Server.Http.Parameters;
+using Gache.Store;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Http.Cluster.Operate;
@@ -36,16 +38,25 @@ internal static class SlotReportText
         Item = new Field("", "string", "a prefix"),
     };
 
+    private static readonly Field Owner = new("application", "string", "the application whose keys they are, if any");
+    private static readonly Field Name = new("name", "string", "its name");
+    private static readonly Field OnlySlot = new("slot", "integer", "the slot of all its keys, unless they are spread");
+
+    private static readonly Field Applications = new("applications", "array", "the applications of the cluster")
+    {
+        Item = new Field("", "object", "an application") { Fields = [Name, OnlySlot] },
+    };
+
     private static readonly Field Groups = new("groups", "array",
         "groups of related slots: slots whose keys were used in the same command or transaction in the last month")
     {
-        Item = new Field("", "object", "a group of slots") { Fields = [Slots, Required, Growing, Commands, Prefixes] },
+        Item = new Field("", "object", "a group of slots") { Fields = [Slots, Required, Growing, Commands, Prefixes, Owner] },
     };
 
     /// <summary>The field.</summary>
     public static Field Report { get; } = new("report", "object", "with report=true: the data for planning slot moves")
     {
-        Fields = [Level, StoreBytes, MaxStoreBytes, IndexBytes, MaxIndexBytes, Evicts, SlotBytes, Groups],
+        Fields = [Level, StoreBytes, MaxStoreBytes, IndexBytes, MaxIndexBytes, Evicts, SlotBytes, Groups, Applications],
     };
 
     /// <summary>Writes the field. Only a user who may read all keys gets their prefixes (P13).</summary>
@@ -64,6 +75,16 @@ internal static class SlotReportText
         json.WriteStartArray(Groups.Name);
         foreach (LinkedGroup group in report.Groups()) Write(json, group, showsPrefixes);
         json.WriteEndArray();
+        json.WriteStartArray(Applications.Name);
+        foreach (ApplicationOptions application in report.Applications)
+        {
+            json.WriteStartObject();
+            json.WriteString(Name.Name, application.Name);
+            if (Databases.SlotOfApplication(application.Id) is { } slot) json.WriteNumber(OnlySlot.Name, slot);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
         json.WriteEndObject();
     }
 
@@ -75,6 +96,7 @@ internal static class SlotReportText
         json.WritePropertyName(Slots.Name);
         ClusterPage.WriteSlots(json, slots.Ranges);
         json.WriteBoolean(Required.Name, group.IsRequired);
+        if (group.Application is { } application) json.WriteString(Owner.Name, application);
         if (group.IsGrowing) json.WriteBoolean(Growing.Name, true);
         if (group.Examples.Count > 0) json.WriteStrings(Commands.Name, group.Examples.Select(static one => one.Command).Distinct());
         IEnumerable<string> prefixes = group.Examples.SelectMany(static one => (string[])[one.FirstPrefix, one.OtherPrefix]);
