@@ -30,6 +30,7 @@ using Gache.Redis.Transactions;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store;
+using Gache.Store.Scans;
 
 namespace Gache.Redis;
 
@@ -73,6 +74,7 @@ internal sealed class RedisHost : IDisposable
         ClientMonitor.Serve(this);
         ScriptCommand.Serve(this);
         AllNodes.ReplyTo(NodeQuestion.OldPasswords, _ => OldPasswordUse.Encode(Access?.Rules, ClientsOfOldPasswords, Settings.Time));
+        CursorKeepers = new CursorKeepers(Cursors, AllNodes);
         EvictionCount.ReplyAt(this);
         RedisSampling.Attach(node.Top, this);
     }
@@ -265,6 +267,9 @@ internal sealed class RedisHost : IDisposable
 
     /// <summary>The positions at which scans continue.</summary>
     public ScanCursors Cursors { get; } = new();
+
+    /// <summary>Finds the cursors that other nodes gave. The host of the Sentinel port has none.</summary>
+    public CursorKeepers? CursorKeepers { get; }
 
     /// <summary>Lets one ACL SAVE or ACL LOAD use the file at a time.</summary>
     public KeyedSemaphore<int> AclFileUse { get; }

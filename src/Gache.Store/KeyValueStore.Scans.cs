@@ -16,6 +16,9 @@ public sealed partial class KeyValueStore
 {
     private const int CountedItemsOfWork = 32; // of a packed value; they take as long as packing one
 
+    /// <summary>The cursors that scripts have got inside a slot. They are not replicated.</summary>
+    public ScanCursors ScriptCursors => field ??= new();
+
     /// <summary>A counter that rises with the work of scans, by about one for each block that they search. It is not replicated.</summary>
     public long ScanWork { get; private set; }
 
@@ -29,6 +32,9 @@ public sealed partial class KeyValueStore
     public ScanPage Scan(ScanQuery query, Moment now = default)
     {
         ArgumentNullException.ThrowIfNull(query);
+        if (query is { Seed: not 0, From: { After.IsEmpty: true, IsEnd: false } start })
+            query = query with { From = start with { After = table.Blocks.RandomSeparator(start.Slot, query.Prefix.Span, query.Seed) } };
+
         var firsts = new FirstRecords(table.Blocks, query.Prefix, query.LastSlot);
         var details = new KeyDetails(query.WithValues, query.MaxPackedBytes, query.WithExpiry ? now : null);
         KeyPart part = query.Part;

@@ -1,3 +1,4 @@
+using Gache.Simulation.Redis;
 using Gache.Simulation.Workload;
 using Xunit;
 
@@ -18,6 +19,8 @@ public class ShardSeedsTests
         Workload = new WorkloadOptions { Clients = 5, Keys = 16, Tags = 4, MostThinking = TimeSpan.FromMilliseconds(700) },
     };
 
+    private static WorldOptions OfBusySlot => MixedWorld.Of(Features.Shards, seconds: 8) with { MovesSlots = false };
+
     [Fact]
     public void No_seed_loses_or_doubles_a_slot_or_a_watched_change()
     {
@@ -26,4 +29,13 @@ public class ShardSeedsTests
         reports.HaveEach(100, "exchanges of a foreign cluster", "watched changes");
         Assert.InRange(reports.Total("compacted watches"), 0, reports.Total("resumed watches") / 10);
     }
+
+    [Fact]
+    public void A_large_slot_moves_without_an_error_while_pipelines_outrun_its_stream() =>
+        PlayedSeeds.Play(OfBusySlot with { Faults = [], Plot = RedisPlot.BusySlot }, 2)
+            .HaveEach(1, RedisCounts.BusyMoves, RedisCounts.SlowedWrites);
+
+    [Fact]
+    public void Faults_during_such_a_move_lose_no_write() =>
+        PlayedSeeds.Play(OfBusySlot with { Plot = RedisPlot.BusySlotAndFaults }, 2).HaveEach(1, RedisCounts.SlowedWrites);
 }

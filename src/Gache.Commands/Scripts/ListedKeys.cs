@@ -26,20 +26,34 @@ internal static class ListedKeys
     {
         var found = new CopiedValues(context.Stored);
         uint random = (uint)context.Script!.NextSeed(context.Keys.Date);
-        int slot = (int)(random >> 8) % Slot.Count;
-        do slot = AddSlots(context, "*"u8, slot, 1, found);
-        while (found.Count == 0 && slot != 0);
-        if (found.Count == 0) found = Find(context, "*"u8);
+        ScanPosition at = default;
+        foreach (int first in (int[])[(int)(random >> 8) % Slot.Count, 0]) // the slots from the random one on may be empty
+        {
+            if (found.Count == 0) at = new ScanPosition(first, default);
+            while (found.Count == 0 && !at.IsEnd) at = AddSlots(context, "*"u8, new Walk(at, Count: 1), found);
+        }
+
+        if (!at.After.IsEmpty)
+        {
+            var further = new CopiedValues(context.Stored);
+            AddSlots(context, "*"u8, new Walk(at with { After = default }, Count: 1, Seed: random), further);
+            if (further.Count > 0) found = further;
+        }
+
         if (found.Count == 0) context.Reply.Null();
         else context.Reply.Bulk(found[(int)(random % found.Count)]);
     }
 
     /// <summary>Executes SCAN. A page has whole slots, and the cursor is the next slot. So it is valid at every node.</summary>
+    /// <remarks>A page may end inside a large slot. A replica that does not remember that cursor begins the slot again.</remarks>
     public static void Scan(CommandContext context, in RespArgs args)
     {
         ReadOnlySpan<byte> pattern = "*"u8, type = default;
         long count = DefaultCount;
-        string? error = Numbers.TryParse(args.Span(1), out long cursor) && cursor is >= 0 and < Slot.Count ? null : "ERR invalid cursor";
+        ScanPosition? from = !Numbers.TryParse(args.Span(1), out long cursor) || cursor < 0 ? null
+            : cursor < Slot.Count ? new ScanPosition((int)cursor, default)
+            : context.Stored.ScriptCursors?.Find((ulong)cursor, out _);
+        string? error = from is null ? "ERR invalid cursor" : null;
         for (int i = 2; i < args.Count && error is null; i += 2)
         {
             if (i + 1 == args.Count) error = CommandErrors.Syntax;
@@ -57,7 +71,8 @@ internal static class ListedKeys
         }
 
         var found = new CopiedValues(context.Stored);
-        int next = AddSlots(context, pattern, (int)cursor, count, found, type);
+        ScanPosition at = AddSlots(context, pattern, new Walk(from!.Value, count), found, type);
+        ulong next = at.After.IsEmpty ? (ulong)at.Slot % Slot.Count : context.Stored.ScriptCursors!.Add(at);
         context.Reply.Array(2);
         context.Reply.Bulk(next.ToString(CultureInfo.InvariantCulture));
         Write(context, found);
@@ -66,58 +81,61 @@ internal static class ListedKeys
     private static CopiedValues Find(CommandContext context, ReadOnlySpan<byte> pattern)
     {
         var found = new CopiedValues(context.Stored);
-        AddSlots(context, pattern, 0, long.MaxValue, found);
+        AddSlots(context, pattern, Walk.All, found);
         return found;
     }
 
-    /// <summary>Adds the matching keys of whole slots, until it has looked at <paramref name="count"/> keys.</summary>
-    /// <returns>The next slot, or 0 at the end.</returns>
-    private static int AddSlots(
-        CommandContext context, ReadOnlySpan<byte> pattern, int slot, long count, CopiedValues found,
-        ReadOnlySpan<byte> type = default)
+    /// <summary>Adds the matching keys of whole slots, or of one further page in a large one.</summary>
+    /// <returns>The position to continue from.</returns>
+    private static ScanPosition AddSlots(
+        CommandContext context, ReadOnlySpan<byte> pattern, Walk walk, CopiedValues found, ReadOnlySpan<byte> type = default)
     {
         context.Keys.Spend(16L * pattern.Length);
         byte[] beginning = Glob.BeginningOf(pattern[..Math.Min(pattern.Length, StoreLimits.MaxKeyBytes)]);
         if (context.Allows(KeyAccess.Read, beginning, isPrefix: true))
-            return AddSlots(context, beginning, pattern, slot, count, found, type);
+            return AddSlots(context, beginning, pattern, walk, found, type);
 
         // A cursor, or the work, must not tell of other keys. So only the caller's own prefixes are read, each as a whole.
-        if (slot != 0) return 0;
+        if (walk.From.Slot != 0) return ScanPosition.End;
         foreach ((byte[] own, bool isOneKey) in context.Rights.ReadableUnder(beginning))
         {
-            if (!isOneKey) AddSlots(context, own, pattern, 0, long.MaxValue, found, type);
+            if (!isOneKey) AddSlots(context, own, pattern, Walk.All, found, type);
             else if (IsWanted(context, own, pattern, type)) found.Add(own);
         }
 
-        return 0;
+        return ScanPosition.End;
     }
 
-    private static int AddSlots(
-        CommandContext context, byte[] beginning, ReadOnlySpan<byte> pattern, int slot, long count, CopiedValues found,
-        ReadOnlySpan<byte> type)
+    private static ScanPosition AddSlots(
+        CommandContext context, byte[] beginning, ReadOnlySpan<byte> pattern, Walk walk, CopiedValues found, ReadOnlySpan<byte> type)
     {
         int database = context.Keys.Database;
         byte[] prefix = [.. Databases.PrefixOf(database), .. beginning];
         int? only = Slot.OfPrefix(prefix);
         int last = only ?? Slot.Count - 1, end = last;
-        var from = new ScanPosition(Math.Max(slot, only ?? 0), default);
+        (ScanPosition from, long count) = (walk.From.Slot < only ? new ScanPosition(last, default) : walk.From, walk.Count);
         while (true)
         {
             int wanted = count > 0 ? (int)Math.Min(count, ScanQuery.MaxKeysOfPage) : ScanQuery.MaxKeysOfPage;
-            var query = new ScanQuery(prefix, from, end, wanted, ScanQuery.MaxBytesOfPage, WithValues: false);
+            var query = new ScanQuery(prefix, from, end, wanted, ScanQuery.MaxBytesOfPage, WithValues: false) { Seed = walk.Seed };
             context.Stored.FreeReadData();
-            if (context.Stored.Scan(query) is not { } page) return 0;
+            if (context.Stored.Scan(query) is not { } page) return ScanPosition.End;
             foreach (ScannedKey key in page.Keys)
             {
                 ReadOnlyMemory<byte> name = key.Key[^Databases.NameOf(key.Key.Span).Length..];
                 if (IsWanted(context, name, pattern, type)) found.Add(name.Span);
             }
 
-            if (page.End == ScanEnd.Complete) return end == last ? 0 : end + 1;
+            if (page.End == ScanEnd.Complete) return end == last ? ScanPosition.End : new ScanPosition(end + 1, default);
             from = page.Next;
+            if (count <= 0 && HasCursor(context, from)) return from;
             if ((count -= page.Keys.Count) <= 0) end = from.Slot;
         }
     }
+
+    /// <summary>Returns true if a position inside a slot has a cursor, which cannot be taken for the number of a slot.</summary>
+    private static bool HasCursor(CommandContext context, ScanPosition at) =>
+        context.Stored.ScriptCursors is not null && !at.After.IsEmpty && ScanCursors.NumberOf(at.After.Span) >= Slot.Count;
 
     private static bool IsWanted(CommandContext context, ReadOnlyMemory<byte> name, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> type) =>
         context.Allows(KeyAccess.Read, name.Span) && Glob.IsMatch(pattern, name.Span, context.Stored)
@@ -128,5 +146,11 @@ internal static class ListedKeys
     {
         context.Reply.Array(names.Count);
         for (int i = 0; i < names.Count; i++) context.Reply.Bulk(names[i]);
+    }
+
+    /// <summary>Says where a listing begins, how many keys it should look at, and its <see cref="ScanQuery.Seed"/>.</summary>
+    private readonly record struct Walk(ScanPosition From, long Count, uint Seed = 0)
+    {
+        public static Walk All => new(ScanPosition.Start, long.MaxValue);
     }
 }

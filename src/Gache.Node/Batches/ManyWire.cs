@@ -57,6 +57,7 @@ internal static class ManyWire
         writer.WriteBoolean(query.WithValues);
         writer.WriteBlob(query.Prefix.Span);
         writer.WriteByte((byte)((query.PassesForeign ? PassesForeignFlag : 0) | (query.WithExpiry ? WithExpiryFlag : 0)));
+        if (query.Seed != 0) writer.WriteUInt32(query.Seed);
         return writer.WrittenMemory;
     }
 
@@ -71,13 +72,14 @@ internal static class ManyWire
         bool withValues = reader.ReadBoolean();
         byte[] prefix = reader.ReadBlob().ToArray();
         byte flags = reader.ReadByte();
+        uint seed = reader.Remaining > 0 ? reader.ReadUInt32() : 0;
         bool isGood = reader.IsValid && reader.Remaining == 0 && !from.IsEnd && lastSlot < Slot.Count
             && maxKeys <= ScanQuery.MaxKeysOfPage && maxBytes <= ScanQuery.MaxBytesOfPage
             && prefix.Length <= StoreLimits.MaxPrefixedKeyBytes;
         if (!isGood || flags > (PassesForeignFlag | WithExpiryFlag)) return null;
         return new ScanQuery(prefix, from, lastSlot, maxKeys, (int)maxBytes, withValues, (flags & PassesForeignFlag) != 0)
         {
-            WithExpiry = (flags & WithExpiryFlag) != 0,
+            WithExpiry = (flags & WithExpiryFlag) != 0, Seed = seed,
         };
     }
 

@@ -90,6 +90,9 @@ internal enum NodeQuestion : byte
     /// <summary>Says that the client is sent the last page of that cursor.</summary>
     ConfirmCursor = 81,
 
+    /// <summary>Returns the last key of a cursor of SCAN, if the node remembers it.</summary>
+    FindScanCursor = 88,
+
     /// <summary>Returns what each application uses at the node.</summary>
     ApplicationUsage = 96,
 

@@ -45,7 +45,7 @@ internal sealed class KeyPages(Permit permit, ManyWork work, Router places, ISha
             var query = new ScanQuery(
                 prefix, from, bounds.LastSlot, keys, bytes, bounds.WithValues, PassesForeign: isInCluster && !bounds.WithValues)
             {
-                WithExpiry = bounds.WithExpiry,
+                WithExpiry = bounds.WithExpiry, Seed = bounds.Seed,
             };
             Inspected<ScanPage>[] answers =
                 await Task.WhenAll(asked.Select(place => work.ScanAsync(permit, own, place.Peer, query))).ConfigureAwait(false);
@@ -96,7 +96,8 @@ internal sealed class KeyPages(Permit permit, ManyWork work, Router places, ISha
 /// <param name="MaxBytes">The page ends once its keys and values have this many bytes.</param>
 /// <param name="WithValues">True if values are read.</param>
 /// <param name="WithExpiry">True if the times to live are read.</param>
-internal readonly record struct PageBounds(int LastSlot, int MaxKeys, int MaxBytes, bool WithValues, bool WithExpiry = false)
+/// <param name="Seed">See <see cref="ScanQuery.Seed"/>.</param>
+internal readonly record struct PageBounds(int LastSlot, int MaxKeys, int MaxBytes, bool WithValues, bool WithExpiry = false, uint Seed = 0)
 {
     /// <summary>Returns the limits for each of several shards that are asked together. The keys have a margin for uneven shards.</summary>
     public static (int Keys, int Bytes) ShareOfShard(int keys, int bytes, int shards) =>

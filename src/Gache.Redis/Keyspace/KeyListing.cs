@@ -46,6 +46,9 @@ internal sealed class KeyListing
     /// <summary>The slot that the keys must have; null for any.</summary>
     public int? OnlySlot { get; init; }
 
+    /// <summary>See <see cref="ScanQuery.Seed"/>. It counts only for a client that may read all keys of the pattern.</summary>
+    public uint Seed { get; init; }
+
     /// <summary>True if a client that may read only some of the keys gets an error, and not those keys.</summary>
     public bool MustBeWhole { get; init; }
 
@@ -73,15 +76,20 @@ internal sealed class KeyListing
 
     /// <summary>
     /// Continues a scan for which another node gave the cursor. Finds the last key by its number, and reads many keys after it at once:
-    /// the next call may go to another node again, which then must search, too.
+    /// the next call may go to another node again, which then must find the key, too.
     /// </summary>
-    public async Task<(ScanPosition Next, RespError? Error)> ResumeAsync(int slot, ulong number)
+    /// <remarks>A small slot is searched. For a large one the other nodes are asked first.</remarks>
+    public async Task<(ScanPosition Next, RespError? Error)> ResumeAsync(ulong cursor, int slot, ulong number)
     {
         var at = new ScanPosition(slot, default);
-        ReadOnlyMemory<byte> last = default; // if the key was deleted, the slot begins again
+        ReadOnlyMemory<byte> last = default; // if the key was deleted and nobody remembers it, the slot begins again
         RespError? error = null;
-        while (error is null && last.IsEmpty && at.Slot == slot)
+        for (int pages = 0; error is null && last.IsEmpty && at.Slot == slot; pages++)
         {
+            if (pages == 1 && await server.CursorKeepers!.FindAsync(cursor).ConfigureAwait(false) is { IsEmpty: false } named)
+                return await ReadAsync(new ScanPosition(slot, named), ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
+
+            if (pages > 0 && !await MayGoOnAsync().ConfigureAwait(false)) return (at, RedisErrors.Late);
             (Page page, error) = await PageAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
             last = page.Keys.FirstOrDefault(one => ScanCursors.NumberOf(one.Key.Span) == number && Slot.Of(one.Key.Span) == slot).Key;
             at = page.Next;
@@ -94,6 +102,14 @@ internal sealed class KeyListing
         return (at, error);
     }
 
+    /// <summary>Gives the command its whole time for a further page, because a slot may have millions of keys.</summary>
+    /// <returns>False if it is too late for that, or if the client has left.</returns>
+    public async ValueTask<bool> MayGoOnAsync()
+    {
+        await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+        return session.Deadline.TryRenew() || session.Deadline.MayStart();
+    }
+
     private static bool IsBefore(ScanPosition one, ScanPosition other) =>
         one.Slot != other.Slot ? one.Slot < other.Slot : one.After.Span.SequenceCompareTo(other.After.Span) < 0;
 
@@ -104,7 +120,7 @@ internal sealed class KeyListing
         if (session.Login.Identify(out Grant grant) is { } unknown) return (Empty, unknown);
         Permit permit = grant.Present;
         if (grant.ForAll(Rights.Read, ofPattern.AsSpan(hiddenBytes)) is not null)
-            return await PageAsync(grant, permit, ofPattern, from, count, part: part).ConfigureAwait(false);
+            return await PageAsync(grant, permit, ofPattern, from, count, part: part, seed: Seed).ConfigureAwait(false);
 
         KeyRights rights = grant.KeyRights;
         IReadOnlyList<KeyRange> ranges = rights.ReadableUnder(ofPattern[hiddenBytes..]);
@@ -145,7 +161,7 @@ internal sealed class KeyListing
         // So this page ends only at a readable key, or at a place that depends on no single key (P13).
         async Task<(Page Page, RespError? Error)> MixedPageAsync(byte[] prefix, int share)
         {
-            for (ScanPosition at = from; session.Deadline.MayStart(); await server.Router.Yield())
+            for (ScanPosition at = from; ;)
             {
                 (Page page, RespError? error) = await PageAsync(grant, permit, prefix, at, share).ConfigureAwait(false);
                 if (error is not null || page.Next.IsEnd) return (page, error);
@@ -155,22 +171,21 @@ internal sealed class KeyListing
                 at = page.Next;
                 int stride = at.Slot / SlotsOfStride * SlotsOfStride;
                 if (stride > from.Slot) return (Empty with { Next = new ScanPosition(stride, default) }, null);
+                if (!await MayGoOnAsync().ConfigureAwait(false)) return (Empty, RedisErrors.Late);
             }
-
-            return (Empty, RedisErrors.Late);
         }
     }
 
     /// <summary>Reads the next keys with a prefix at the leaders of their shards. If the first has none, waits for one.</summary>
     private async Task<(Page Page, RespError? Error)> PageAsync(
         Grant grant, Permit permit, byte[] prefix, ScanPosition from, int count, int? onlySlot = null,
-        KeyPart part = default)
+        KeyPart part = default, uint seed = 0)
     {
         if (session.FindKeys(grant, out _, out RespError none) is not { } own) return (Empty, none);
         SlotSpan span = (onlySlot ?? OnlySlot) is { } slot ? new SlotSpan(slot, slot) : SlotSpan.Of(prefix);
         ScanPosition begin = span.Begin(from);
         if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (Empty, null);
-        var bounds = new PageBounds(span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false);
+        var bounds = new PageBounds(span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false, Seed: seed);
         return await server.Router.Loop.RunAsync<(Page, RespError?)>(async _ =>
         {
             // A node that joins may learn of other shards while this waits for a leader. Its own shard would skip their slots.
@@ -206,7 +221,7 @@ internal sealed class KeyListing
         if (leader.Nowhere is { } nowhere) return (default, RequestFailure.OfNoLeader(nowhere));
         var query = new ScanQuery(prefix, from, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes, WithValues: false, PassesForeign: true)
         {
-            Part = part,
+            Part = part, Seed = bounds.Seed,
         };
         (ScanPage? page, Refusal? refusal) = await server.Work.ScanAsync(permit, own, leader.Peer, query).ConfigureAwait(false);
         if (page is null) return (default, RequestFailure.Of(refusal!, mayAskAnother: true));

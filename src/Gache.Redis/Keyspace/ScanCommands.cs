@@ -12,6 +12,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using static Gache.Commands.CommandTraits;
@@ -88,7 +89,7 @@ internal static class ScanCommands
         if (error is null && unknown != 0)
         {
             await session.Host.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
-            (next, error) = await listing.ResumeAsync(from.Slot, unknown).ConfigureAwait(false);
+            (next, error) = await listing.ResumeAsync(cursor, from.Slot, unknown).ConfigureAwait(false);
         }
         else if (error is null)
         {
@@ -184,13 +185,23 @@ internal static class ScanCommands
         if (error is null && listing.Found.Count > 0 && Databases.SlotOf(session.Database, listing.Found[0]) == at.Slot)
         {
             var rest = new KeyListing(session, "*"u8.ToArray()) { OnlySlot = at.Slot };
-            (_, error) = await rest.ReadAsync(at, RandomChoicesInSlot - RandomChoices).ConfigureAwait(false);
+            (at, error) = await rest.ReadAsync(at, RandomChoicesInSlot - RandomChoices).ConfigureAwait(false);
             listing.Found.AddRange(rest.Found);
+            if (error is null && !at.IsEnd) (listing, error) = await ChooseInSlotAsync(session, at.Slot, listing).ConfigureAwait(false);
         }
 
         if (error is not null) reply.Error(error);
         else if (listing.Found.Count == 0) reply.Null();
         else reply.Bulk(listing.Found[session.Host.Random.Next(listing.Found.Count)].Span);
+    }
+
+    /// <summary>Returns keys from a random place in a large slot, or else its first ones.</summary>
+    private static async Task<(KeyListing, RespError?)> ChooseInSlotAsync(RedisSession session, int slot, KeyListing first)
+    {
+        if (session.Host.Router.LowestFeatureLevel(session.Host.Shard) < FeatureGates.PagesInsideSlots) return (first, null);
+        var listing = new KeyListing(session, "*"u8.ToArray()) { OnlySlot = slot, Seed = (uint)session.Host.Random.Next() };
+        (_, RespError? error) = await listing.ReadAsync(new ScanPosition(slot, default), RandomChoicesInSlot).ConfigureAwait(false);
+        return (listing.Found.Count > 0 ? listing : first, error);
     }
 
     private static async Task CountAsync(RedisSession session, RespArgs args, RespWriter reply)
@@ -236,10 +247,9 @@ internal static class ScanCommands
         RespError? error = null;
         for (ScanPosition at = ScanPosition.Start; !at.IsEnd && error is null; listing.Found.Clear())
         {
-            await session.Host.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
             (at, error) = await listing.ReadAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
             count += listing.Found.Count;
-            if (!at.IsEnd && !session.Deadline.MayStart()) error ??= RedisErrors.Late;
+            if (!at.IsEnd && !await listing.MayGoOnAsync().ConfigureAwait(false)) error ??= RedisErrors.Late;
         }
 
         if (error is null) reply.Number(count);

@@ -64,8 +64,8 @@ public static class FeatureGates
     /// <summary>A link between slots names its application. A peer without this cannot read such a link.</summary>
     public const uint OwnedLinks = 11;
 
-    /// <summary>The SCAN of a script may end a page inside a slot. A peer without this refuses such a cursor.</summary>
-    public const uint ScriptCursors = 11;
+    /// <summary>A script's SCAN may end inside a slot, and a page may begin at a random key. A peer without this refuses both.</summary>
+    public const uint PagesInsideSlots = 11;
 
     /// <summary>Small plain writes share an entry of the log.</summary>
     public const uint JoinedWrites = 11;

@@ -286,6 +286,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     }
 
     /// <inheritdoc/>
+    public override ScanCursors? ScriptCursors => store.FeatureLevel >= Commands.FeatureGates.PagesInsideSlots ? store.ScriptCursors : null;
+
+    /// <inheritdoc/>
     public override ScanPage? Scan(ScanQuery query)
     {
         Reach(query.From.Slot, query.LastSlot);

@@ -40,6 +40,9 @@ public abstract class Keyspace
     /// <summary>True if a command may store long members of sorted sets with labels.</summary>
     public virtual bool LabelsLongMembers => false;
 
+    /// <summary>The cursors of scripts; null below <see cref="Commands.FeatureGates.PagesInsideSlots"/>.</summary>
+    public abstract ScanCursors? ScriptCursors { get; }
+
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
 

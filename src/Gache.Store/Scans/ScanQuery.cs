@@ -27,6 +27,9 @@ public sealed record ScanQuery(ReadOnlyMemory<byte> Prefix, ScanPosition From, i
     /// <summary>Keys without this part may be left out, but count against the limits. It is a hint: no other node gets it.</summary>
     public KeyPart Part { get; init; }
 
+    /// <summary>Unless this is 0, a page that would begin with its first slot begins at a random place in it.</summary>
+    public uint Seed { get; init; }
+
     /// <summary>The maximum number of keys in a page.</summary>
     public const int MaxKeysOfPage = 1_000;
 

@@ -2,7 +2,7 @@ using System.Text;
 using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.EndToEnd.Harness;
-using Gache.Redis.Keyspace;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Xunit;
 using static Gache.Server.Tests.Access.AclTests;

@@ -2,7 +2,6 @@ using System.Text;
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives;
-using Gache.Redis.Keyspace;
 using Gache.Replication;
 using Gache.Store.Scans;
 using Xunit;

@@ -76,6 +76,12 @@ internal static class RedisCounts
     public const string Interruptions = "workers that left or were unblocked";
     public const string SlowReads = "pipelines that were read slowly";
     public const string Floods = "floods of pipelines";
+
+    /// <summary>Moves of a large slot that have ended while its writers went on.</summary>
+    public const string BusyMoves = "moves of a busy slot";
+
+    /// <summary>Pipelines that were answered while a move slowed their slot.</summary>
+    public const string SlowedWrites = "pipelines slowed by a move";
     public const string Bystanders = "single commands beside a flood";
     public const string LostLeaders = "lost leaders";
 

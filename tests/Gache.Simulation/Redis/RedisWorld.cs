@@ -60,6 +60,9 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.Search)) Keys = [.. Keys, "{catalog}", "{06S}"]; // the catalog moves, and so does a copy in slot 0
         if (plot == RedisPlot.Floods) workloads.Add(new Floods(this, random.Fork()) { IsStrict = true });
         else if (world.HasTinyTurns && !world.Has(Features.Eviction)) workloads.Add(new Floods(this, random.Fork()));
+        if (plot is RedisPlot.BusySlot or RedisPlot.BusySlotAndFaults)
+            workloads.Add(new BusySlot(this, random.Fork()) { IsStrict = plot == RedisPlot.BusySlot });
+
         if (plot == RedisPlot.Patches) workloads.Add(new DocumentPatches(this, random.Fork()));
         if (plot == RedisPlot.BrokenConnections) workloads.Add(new SlidingSessions(this, random.Fork()));
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
@@ -106,7 +109,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     public bool IsIdle { get; private set; }
 
     /// <summary>True if only the workload disturbs the world.</summary>
-    private bool IsScripted => plot is RedisPlot.LastItems or RedisPlot.Outages or RedisPlot.LongCuts or RedisPlot.Floods;
+    private bool IsScripted =>
+        plot is RedisPlot.LastItems or RedisPlot.Outages or RedisPlot.LongCuts or RedisPlot.Floods or RedisPlot.BusySlot;
 
     /// <inheritdoc/>
     public void Begin() => World.Scheduler.After(random.Between(TimeSpan.Zero, MostGap), () =>
@@ -283,4 +287,10 @@ internal enum RedisPlot
 
     /// <summary>Nothing fails. Deep pipelines overfill the nodes' gates and the leader's queue.</summary>
     Floods,
+
+    /// <summary>Nothing fails. A large slot moves while pipelines write to it.</summary>
+    BusySlot,
+
+    /// <summary>The same move, beside the faults of the world.</summary>
+    BusySlotAndFaults,
 }

@@ -294,6 +294,12 @@ internal sealed record AppJson(
     long MemoryBytes, string? Evict, long Keys, long UsedBytes, long OpenConnections, long Calls, long Refusals, long RunMicroseconds,
     long Hits, long Misses, long EvictedKeys, long ExpiredKeys, long ReceivedBytes, long SentBytes)
 {
+    /// <summary>The slot of all its keys; null if they are spread.</summary>
+    public int? Slot { get; init; }
+
+    /// <summary>The shard of that slot, if the node knows it.</summary>
+    public string? Shard { get; init; }
+
     /// <summary>True if its logins are refused.</summary>
     public bool Suspended { get; init; }
 

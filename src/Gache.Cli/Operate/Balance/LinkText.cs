@@ -1,6 +1,6 @@
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
-using Gache.Cli.Terminals;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Balance;
 
@@ -39,9 +39,11 @@ internal static class LinkText
         HashSet<string?> divided = [.. givers.Where(giver => EndApart(ClusterView.SlotsOf(giver))).Select(giver => giver.Shard)];
         SlotGroup[] parted = [.. survey.Required.Where(IsParted)];
         SlotGroup[] whole = [.. survey.Required.Where(group => !IsParted(group) && PartsOf(group).Any(part => part.Any(goal.ContainsKey)))];
-        if (parted.Length > 0 && goal.Keys.All(survey.ApplicationSlots.Contains) && !parted.SelectMany(PartsOf).Any(EndApart))
+        HashSet<string?> homes = [.. parted.SelectMany(PartsOf).Select(part => part.Key)];
+        int[] leaving = [.. goal.Keys.Where(slot => homes.Contains(owners[slot]?.Shard))];
+        if (parted.Length > 0 && survey.ApplicationSlots.IsSupersetOf(leaving) && !parted.SelectMany(PartsOf).Any(EndApart))
         {
-            yield return $"WARNING: {Describe(parted, survey)} stay together. But about {goal.Count} in 16,384 of their future keys "
+            yield return $"WARNING: {Describe(parted, survey)} stay together. But about {leaving.Length} in 16,384 of their future keys "
                 + "will be in the slots that move, and commands on those keys FAIL";
         }
         else if (parted.Length > 0)

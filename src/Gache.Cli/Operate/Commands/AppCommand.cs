@@ -72,6 +72,7 @@ internal sealed class AppCommand
         app.Hits + app.Misses == 0 ? "-" : $"{Number(100 * app.Hits / (app.Hits + app.Misses))} %",
         Number(app.EvictedKeys), Number(app.ExpiredKeys), ByteSize.Describe(app.ReceivedBytes + app.SentBytes),
         Printable.Line(app.Evict ?? ""),
+        app.Slot is null ? "all" : app.Shard is { } shard ? Printable.Line(View.ClusterView.Short(shard)) : "unknown",
         Printable.Line(app.Removing ? "removal unfinished: run gache app remove" : string.Join("; ", NotesOf(app))),
     ];
 
@@ -196,7 +197,7 @@ internal sealed class AppCommand
         string[] head =
         [
             "NAME", "MEMORY", "QUOTA", "KEYS", "CONNECTIONS", "CALLS", "REFUSALS", "TIME",
-            "HITS", "EVICTED", "EXPIRED", "TRAFFIC", "EVICT", "",
+            "HITS", "EVICTED", "EXPIRED", "TRAFFIC", "EVICT", "SHARD", "",
         ];
         string[][] rows = all.Length == 0 ? [["There are no applications"]] : [head, .. all.Select(app => RowOf(app, allMicroseconds))];
         int[] widths = [.. rows[0].Select((_, column) => rows.Max(row => row[column].Length))];

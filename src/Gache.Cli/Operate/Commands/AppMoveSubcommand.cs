@@ -24,7 +24,7 @@ internal static class AppMoveSubcommand
             async (parse, client, view) =>
             {
                 string wanted = TypedText.Clean(parse.GetRequiredValue(name)), to = parse.GetRequiredValue(shard);
-                if (view.Find(to, out _) is { } unknown) return Plan.Refused(unknown);
+                if (view.Find(to, out ShardJson _) is { } unknown) return Plan.Refused(unknown);
                 (view, SlotSurvey survey) = await SlotSurvey
                     .AwaitAsync(client, view, clock, static now => now.Shards.All(HasLeader), static _ => true).ConfigureAwait(false);
                 return PlanOf(view, survey, wanted, to, parse.GetValue(split));

@@ -4,7 +4,6 @@ using Gache.Cli.Operate.Act;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.Balance;
 using Gache.Cli.Operate.View;
-using Gache.Cli.Terminals;
 using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Commands;

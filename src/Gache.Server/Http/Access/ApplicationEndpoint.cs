@@ -88,6 +88,9 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         json.WriteEndObject();
     }
 
+    private ShardId ShardOf(Application application) =>
+        application.Slot is { } slot ? node.Router.Cluster?.Map.OwnerOf(slot).Shard ?? node.Shard?.Status.Shard ?? default : default;
+
     /// <summary>Answers with the list of all applications, or with the one that has a name.</summary>
     private async Task ListAsync(HttpContext context, string? name)
     {
@@ -120,6 +123,7 @@ internal sealed class ApplicationEndpoint(NodeParts node)
                 json.WriteStartObject();
                 WriteOptions(json, application);
                 if (application.PasswordHashes.Count > 1) WriteOldPassword(json, old!, application.Id);
+                if (ShardOf(application) is { IsNone: false } shard) json.WriteString("shard"u8, shard.ToString());
                 json.WriteNumber("keys"u8, figures.Keys);
                 json.WriteNumber("usedBytes"u8, figures.Bytes);
                 json.WriteNumber("usedBytesOfFullestShard"u8, figures.MostBytes);

@@ -82,6 +82,7 @@ internal static class ApplicationOperations
     private static readonly Field[] Figures =
     [
         OldPasswordUse,
+        new("shard", "string", "the shard that has its slot, if the node knows it"),
         Figure("keys", "the number of its keys"),
         Figure("usedBytes", "the memory of its keys, counted once for each shard"),
         Figure("usedBytesOfFullestShard", "the memory of its keys in the shard that has the most"),
