@@ -231,6 +231,65 @@ public sealed class PlanTests : IDisposable
     [InlineData("move", "1", "--abort", "--split")]
     public async Task Options_without_effect_are_refused(params string[] line) => Assert.Equal(64, (await TypeAsync(line)).ExitCode);
 
+    [Theory]
+    [InlineData]
+    [InlineData("--by", "memory")]
+    public async Task A_rebalance_places_applications_by_their_size_and_names_them(params string[] more)
+    {
+        PlacedAppJson[] applications = [new("shop", 9_000), new("mail", 9_001), new("blog", 5), new("cache", null)];
+        Shard first = new(A, All) { Applications = applications, BytesOf = static slot => MiB * SizeOf(slot) };
+        Cluster(first, new(B, "[]"));
+
+        Said said = await PlanAsync(["rebalance", .. more]);
+
+        int[] moved = MovedTo(said, B);
+        Assert.InRange(moved.Sum(SizeOf), 19, 20);
+        AssertHas(said.Output, moved.Contains(9_000) ? "the application shop (20 MiB) to shard" : "mail (10 MiB), blog (9 MiB) to shard");
+        Cluster(first with { Slots = Ranges(Enumerable.Range(0, 16_384).Except(moved)) }, first with { Id = B, Slots = Ranges(moved) });
+        AssertHas((await PlanAsync(["rebalance", .. more])).Output, "there is nothing to move");
+
+        static int SizeOf(int slot) => slot switch { 9_000 => 20, 9_001 => 10, 5 => 9, _ => 0 };
+
+        static string Ranges(IEnumerable<int> slots) =>
+            $"[{string.Join(',', SlotRanges.Pairs(slots).Select(static pair => $"[{pair[0]},{pair[1]}]"))}]";
+    }
+
+    [Theory]
+    [InlineData]
+    [InlineData("--by", "memory")]
+    public async Task Applications_leave_a_shard_with_a_growing_queue_unless_it_uses_their_slot(params string[] more)
+    {
+        Shard first = new(A, All)
+        {
+            Applications = [new("shop", 9_000), new("blog", 5)],
+            Groups = [Group("0-40") with { Growing = true, Prefixes = null, Application = "mail" }],
+            BytesOf = static slot => slot is 5 or 9_000 ? 10 * MiB : 1,
+        };
+        Cluster(first, new(B, "[]"));
+
+        Said said = await PlanAsync(["rebalance", .. more]);
+
+        Assert.Equal([9_000], MovedTo(said, B));
+        AssertHas(said.Output, "the application shop", "applications: mail", "about 1 in 16,384");
+    }
+
+    [Fact]
+    public async Task An_application_moves_by_its_name_unless_that_parts_other_keys()
+    {
+        Cluster(new(A, Lower) { Applications = [new("shop", 6), new("blog", 5)], Groups = [Group("5,700")] }, new(B, Upper));
+
+        Said parted = await MoveAsync("blog", B);
+
+        Assert.Equal([6], MovedTo(await MoveAsync(" 'shop' ", B), B));
+        Assert.Equal(1, parted.ExitCode);
+        AssertHas(parted.Output + parted.Errors, "share slot 5 with blog", "EVAL", "jobs:", "--split");
+        Assert.Equal([5], MovedTo(await MoveAsync("blog", B, "--split"), B));
+        AssertHas((await MoveAsync("shop", A)).Output, "in that shard already");
+        AssertHas((await MoveAsync("shoe", B)).Errors, "there is no application 'shoe'");
+
+        Task<Said> MoveAsync(params string[] line) => Words.TypeAsync(["app", "move", .. line, "--dry-run", "--at", node.At]);
+    }
+
     private static GroupJson Group(string slots)
     {
         Assert.Null(SlotRanges.Parse(slots, out IReadOnlyList<int> all));
@@ -264,6 +323,7 @@ public sealed class PlanTests : IDisposable
             var report = new SlotReportJson(bytes.Sum(), shard.LimitBytes, shard.Evicts, bytes, shard.Groups)
             {
                 IndexBytes = shard.MaxIndexBytes is null ? 0 : bytes.Sum() / 2, MaxIndexBytes = shard.MaxIndexBytes,
+                Applications = shard.Applications,
             };
             string answer = JsonSerializer.Serialize(new MovesJson([], 0) { Report = report }, Wire.Default.MovesJson);
             string plain = JsonSerializer.Serialize(new MovesJson([], 0), Wire.Default.MovesJson);
@@ -288,6 +348,8 @@ public sealed class PlanTests : IDisposable
     private sealed record Shard(string Id, string Slots)
     {
         public GroupJson[] Groups { get; init; } = [];
+
+        public PlacedAppJson[] Applications { get; init; } = [];
 
         public Func<int, long> BytesOf { get; init; } = static _ => 0;
 

@@ -223,6 +223,17 @@ public sealed class CommandTests
     }
 
     [Fact]
+    public void A_quick_scan_does_not_push_out_the_cursor_of_a_slow_one()
+    {
+        var cursors = new ScanCursors();
+        int slot = Gache.Store.Slots.Slot.Of("{t}"u8);
+        ulong slow = cursors.Add(new ScanPosition(slot, "{t}slow"u8.ToArray()));
+        for (int i = 0; i < 2 * ScanCursors.Most; i++) cursors.Find(cursors.Add(new(slot, Encoding.ASCII.GetBytes($"{{t}}{i}"))), out _);
+
+        Assert.Equal("{t}slow"u8, cursors.Find(slow, out _)!.Value.After.Span);
+    }
+
+    [Fact]
     public void Of_long_keys_a_node_remembers_fewer()
     {
         var cursors = new ScanCursors();

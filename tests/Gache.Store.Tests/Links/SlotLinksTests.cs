@@ -56,6 +56,19 @@ public sealed class SlotLinksTests : IDisposable
         Assert.Equal("EVAL", Assert.Single(links.Examples).Example!.Command);
     }
 
+    [Fact]
+    public void Applications_keep_their_links_apart_up_to_a_limit_and_an_older_shard_gets_them_without_owners()
+    {
+        Log(0, [.. Enumerable.Range(1, 70).Select(static id => new SlotLink(LinkKind.Required, 0, id) { Owner = Scope.Of(id) })]);
+
+        using KeyValueStore copy = Moves.MoveDriver.ThroughSnapshot(store);
+
+        Assert.Equal([[0, 7]], copy.Links.All(0, Scope.Of(7)).GroupsOf(LinkKind.Required));
+        Assert.Equal([[0, 65, 66, 67, 68, 69, 70]], copy.Links.All(0).GroupsOf(LinkKind.Required));
+        Assert.Equal(Scope.Of(7), Assert.Single(SlotLink.ParseCommand(copy.Links.CommandFor(7, 0, FeatureGates.OwnedLinks))!).Owner);
+        Assert.Equal(SlotLink.EncodeCommand([new(LinkKind.Required, 0, 7)]), copy.Links.CommandFor(7, 0, FeatureGates.OwnedLinks - 1));
+    }
+
     [Theory]
     [InlineData(0ul)]
     [InlineData((8 * Day) - 1)]
