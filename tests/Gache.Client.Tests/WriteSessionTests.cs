@@ -109,7 +109,7 @@ public sealed class WriteSessionTests : IDisposable
     public void Large_answers_are_released_early()
     {
         List<GacheBytes> released = [];
-        var sessions = new Transport.WriteSessions((_, keys) =>
+        var sessions = new Transport.WriteSessions(new Transport.SlotRule(), (_, keys) =>
         {
             released.AddRange(keys);
             return Task.CompletedTask;

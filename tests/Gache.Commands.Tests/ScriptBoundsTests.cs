@@ -24,7 +24,7 @@ public sealed class ScriptBoundsTests
         }
 
         Assert.Null(cache.Find(Scope.Ordinary, unused.Hash));
-        cache.Clear();
+        cache.Clear(Scope.Ordinary);
         Assert.Equal(0, budget.Taken);
     }
 

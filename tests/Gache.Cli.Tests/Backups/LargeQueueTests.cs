@@ -63,7 +63,8 @@ public sealed class LargeQueueTests : IDisposable
         List<byte[]> jobs = [];
         foreach ((KeyValueStore store, int slot) in BackupKeys.LoadSlots(await OpenAsync(), [.. Enumerable.Repeat(1, Slot.Count)], Scratch))
         {
-            foreach (RdbItem item in new SlotKeys(store, slot, Now).Read(new([], null)).SelectMany(static one => one.Key.Value.Items))
+            foreach (RdbItem item in new SlotKeys(store, slot, Now).Read(new([], null), Scope.Ordinary)
+                .SelectMany(static one => one.Key.Value.Items))
             {
                 jobs.Add(((RdbElement)item).Bytes);
                 Assert.InRange(ResidentBytesOf(store), 1, 2 * MemoryBytes);

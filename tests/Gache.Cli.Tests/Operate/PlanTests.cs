@@ -280,10 +280,10 @@ public sealed class PlanTests : IDisposable
 
         Said parted = await MoveAsync("blog", B);
 
-        Assert.Equal([6], MovedTo(await MoveAsync(" 'shop' ", B), B));
+        Assert.Equal(6, Assert.Single(MovedTo(await MoveAsync(" 'shop' ", B), B)));
         Assert.Equal(1, parted.ExitCode);
         AssertHas(parted.Output + parted.Errors, "share slot 5 with blog", "EVAL", "jobs:", "--split");
-        Assert.Equal([5], MovedTo(await MoveAsync("blog", B, "--split"), B));
+        Assert.Equal(5, Assert.Single(MovedTo(await MoveAsync("blog", B, "--split"), B)));
         AssertHas((await MoveAsync("shop", A)).Output, "in that shard already");
         AssertHas((await MoveAsync("shoe", B)).Errors, "there is no application 'shoe'");
 

@@ -37,7 +37,7 @@ internal sealed class ApplicationGate(ServerParts node, Func<Scope, int> maxConn
         if (wanted?.Scope == grant.Scope) return null;
         if (!grant.MayActAsApplication) return NotAllowed;
         if (wanted is null) return ApplicationChanges.Unknown;
-        var loan = new BorrowedLogin(own, wanted);
+        var loan = new BorrowedLogin(grant, own, wanted);
         context.Response.RegisterForDispose(loan);
         grant = loan.Grant;
         return null;
