@@ -16,6 +16,7 @@ using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
+using Gache.Store.WriteLimits;
 
 namespace Gache.Redis.Sessions;
 
@@ -29,8 +30,8 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
 {
     private const int ReplyHeadBytes = 32;
 
-    /// <summary>More than a shard writes until its status shows it. Nearer to a quota, only a rehearsal counts exactly enough.</summary>
-    private const long QuotaMarginBytes = 128L << 20;
+    /// <summary>A shard can fill a small quota before its status shows that.</summary>
+    private const long QuotaMarginBytes = 8L << 20;
 
     private readonly KeyReads reads = new() { IsRetried = true, MostKeptKeys = keptCommands };
     private readonly KeyWrites writes = new() { MostKeptWrites = keptCommands };
@@ -173,13 +174,13 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
 
     private RedisCommand RowOf(in RespArgs args) => only ?? host.Rows.Find(args.Span(0))!;
 
-    /// <summary>Returns false if the database's application is near its quota.</summary>
+    /// <summary>Returns false if the database's application is at its quota. That needs the client, like the node's limit.</summary>
     private bool TakesPlainWrites(ReplicaStatus status)
     {
         int application = Databases.ApplicationOf(database);
         long quota = application == 0 ? 0 : host.FindApplication(application)?.Options.MaxBytes ?? 0;
         long used = quota == 0 ? 0 : status.Applications.GetValueOrDefault(application)?.Bytes ?? 0;
-        return quota == 0 || used + QuotaMarginBytes <= quota;
+        return quota == 0 || (used + QuotaMarginBytes <= quota && !Limit.OfQuota(used, quota).HasReached(Limit.AtLimitPercent));
     }
 
     private bool TryAdd(in Invocation command)

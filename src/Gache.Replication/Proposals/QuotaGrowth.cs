@@ -6,8 +6,11 @@ namespace Gache.Replication.Proposals;
 /// <remarks>Such writes are not rehearsed, so the store does not count them. Many of them at once could pass any quota.</remarks>
 internal sealed class QuotaGrowth(StepState state)
 {
+    /// <summary>The record of a tiny key is larger than its command, but not by this factor.</summary>
+    private const int FarFactor = 4;
+
     private readonly Dictionary<int, long> byApplication = [];
-    private readonly List<QuotaUse> ofBatch = [];
+    private readonly List<(int Application, long Bytes)> ofBatch = [];
     private readonly Queue<(ulong Term, ulong Index, int Application, long Bytes)> proposed = new();
 
     /// <summary>Forgets the writes that are applied, or are of an earlier term.</summary>
@@ -20,6 +23,10 @@ internal sealed class QuotaGrowth(StepState state)
         }
     }
 
+    /// <summary>Returns true if the quota is far even after the earlier writes. This write's length may then stand for its cost.</summary>
+    public bool IsFar(in QuotaUse write) =>
+        FarFactor * (byApplication.GetValueOrDefault(write.Application) + write.GrowthBytes) < write.Limit.BytesUntilNear;
+
     /// <summary>Returns true if earlier writes may take the quota's rest. The decision about this write must then wait for them.</summary>
     public bool MustWait(in QuotaUse write) =>
         write.GrowthBytes > 0 && byApplication.TryGetValue(write.Application, out long pendingBytes)
@@ -30,13 +37,16 @@ internal sealed class QuotaGrowth(StepState state)
     {
         if (write.GrowthBytes <= 0) return;
         byApplication[write.Application] = byApplication.GetValueOrDefault(write.Application) + write.GrowthBytes;
-        ofBatch.Add(write);
+        if (ofBatch is [.., var last] && last.Application == write.Application)
+            ofBatch[^1] = (last.Application, last.Bytes + write.GrowthBytes);
+        else
+            ofBatch.Add((write.Application, write.GrowthBytes));
     }
 
     /// <summary>Notes that the writes of the batch are in the log.</summary>
     public void EndBatch()
     {
-        foreach (QuotaUse one in ofBatch) proposed.Enqueue((state.Core.Term, state.Core.LastIndex, one.Application, one.GrowthBytes));
+        foreach ((int application, long bytes) in ofBatch) proposed.Enqueue((state.Core.Term, state.Core.LastIndex, application, bytes));
         ofBatch.Clear();
     }
 }

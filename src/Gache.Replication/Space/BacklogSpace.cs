@@ -12,7 +12,6 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     private const long EstimateEveryTicks = 1_000;
     private const long RefusalTicks = 1_000; // the alarm names a group for this long after a refusal
     private const int MaxRefusedGroups = 8;
-    private const int AtLimitPercent = 95;
     private const int MaxNames = 3;
     private const double LeastNamedShare = 0.05; // of one group, or of all applications together
 
@@ -23,7 +22,7 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     private (long Tick, (string, string) Texts)? largest;
 
     /// <inheritdoc cref="ReplicaStatus.IsAtLimit"/>
-    public bool IsAtLimit => space.Tightest is var limit && limit.HasReached(AtLimitPercent) && !IsEvicting(limit);
+    public bool IsAtLimit => space.Tightest is var limit && limit.HasReached(Limit.AtLimitPercent) && !IsEvicting(limit);
 
     /// <summary>Returns the limits of the next batch. Call this before its rehearsal begins.</summary>
     public BatchLimits LimitsWith(IndexedWrites? indexed)

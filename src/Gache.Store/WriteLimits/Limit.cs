@@ -10,6 +10,9 @@ public readonly record struct Limit(LimitKind Kind, long UsedBytes, long MaxByte
     /// <summary>From this share of a limit on, the groups of its keys are counted.</summary>
     public const int NearPercent = 85;
 
+    /// <summary>From this share of a limit on, all Redis writes are rehearsed, because only a rehearsal knows its client.</summary>
+    public const int AtLimitPercent = 95;
+
     /// <summary>The limit that refuses nothing.</summary>
     public static Limit None => new(LimitKind.Data, 0, long.MaxValue / 2, 0);
 

@@ -21,9 +21,11 @@ public sealed class PlainCost(KeyValueStore store)
     private readonly ByteWriter names = new();
     private long growth;
 
-    /// <summary>Returns true if an encoded command writes keys of an application that has a quota.</summary>
-    public bool HasQuota(ReadOnlySpan<byte> command) =>
-        store.Applications.HasQuotas && store.Applications.Find(Command.ScopeOf(command).Application) is { MaxBytes: > 0 };
+    /// <summary>Returns the quota that an encoded command meets, with its length as the growth; null if it meets none.</summary>
+    public QuotaUse? QuotaOf(ReadOnlySpan<byte> command) =>
+        store.Applications.HasQuotas && store.Applications.Find(Command.ScopeOf(command).Application) is { MaxBytes: > 0 } owner
+            ? new(owner.Id, Limit.OfQuota(store.QuotaBytesOf(owner.Id), owner.MaxBytes), command.Length, BigGroup: null)
+            : null;
 
     /// <summary>Returns the cost of an encoded command that <see cref="Command.NeedsSpace"/>.</summary>
     /// <param name="command">The command.</param>
@@ -32,7 +34,7 @@ public sealed class PlainCost(KeyValueStore store)
     public WriteCost Of(ReadOnlySpan<byte> command, in BatchLimits limits, bool isLogApplied = true)
     {
         var kind = (CommandKind)command[0];
-        bool isFar = command.Length < limits.FarBytes && !HasQuota(command);
+        bool isFar = command.Length < limits.FarBytes && QuotaOf(command) is null;
         if (isFar && (kind != CommandKind.SetDocument || limits.Indexed is null)) return new WriteCost { Bytes = command.Length };
 
         // The rest of a slot that is already handed over has no other place.

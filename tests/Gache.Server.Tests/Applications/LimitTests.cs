@@ -81,15 +81,18 @@ public sealed class LimitTests
         await PlayAsync(worker, $"HSET {{b}}worker birth now => :1\nZADD {{b}}retry 1 {Job} => :1");
     }
 
-    [Fact]
-    public async Task A_pipeline_of_plain_writes_stops_at_the_quota()
+    [Theory]
+    [InlineData(QuotaBytes)]
+    [InlineData(10 << 20)] // its first writes are not rehearsed
+    public async Task A_pipeline_of_plain_writes_stops_at_the_quota(int quotaBytes)
     {
         await using ApplicationCluster cluster = await StartAsync();
-        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", $$"""{"memoryBytes":{{QuotaBytes}}}"""));
+        RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop", $$"""{"memoryBytes":{{quotaBytes}}}"""));
+        int fitting = quotaBytes / Job.Length;
 
-        string[] replies = await shop.AskLinesAsync([.. Enumerable.Range(0, 1_000).Select(static i => $"SET {{b}}{i} {Job}")]);
+        string[] replies = await shop.AskLinesAsync([.. Enumerable.Range(0, 2 * fitting).Select(static i => $"SET {{b}}{i} {Job}")]);
 
-        Assert.InRange(replies.Count(static reply => reply == "OK"), QuotaBytes / Job.Length, QuotaBytes / Job.Length * 106 / 100);
+        Assert.InRange(replies.Count(static reply => reply == "OK"), fitting, fitting * 106 / 100);
     }
 
     [Fact]
