@@ -1,7 +1,6 @@
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Paging;
-using Gache.Store.Slots;
 using Gache.Store.Time;
 
 namespace Gache.Store;

@@ -112,7 +112,8 @@ public sealed class ColdWalkTests : IDisposable
             var applied = new AppliedKeys(Store);
             applied.Begin(keys.Now);
             applied.BeginCommand(slot: 0, outdated: null);
-            new CommandCall([SearchPart.Asking(Scope.Ordinary, SlotSet.All, OneIndex, Split(query))]) { Options = new(false, 1 << 20, 1 << 20) }
+            new CommandCall([SearchPart.Asking(Scope.Ordinary, SlotSet.All, OneIndex, Split(query))])
+            { Options = new(false, 1 << 20, 1 << 20) }
                 .Execute(new CommandContext(applied, ReplyBuffer.Unbudgeted(applied, 1 << 20)) { Search = search });
             while (search.RunSlice(PendingSearch.DefaultFirstUnits)) EndStep(search.Awaited);
             return Encoding.Latin1.GetString(SearchPart.Read(search.Finish()).Results.Span);

@@ -91,7 +91,8 @@ public sealed class SlicedSearchTests : IDisposable
         var applied = new AppliedKeys(keys.Store);
         applied.Begin(keys.Now);
         applied.BeginCommand(slot: 0, outdated: null);
-        var call = new CommandCall([SearchPart.Asking(Scope.Ordinary, SlotSet.All, OneIndex, Split(query))]) { Options = new(false, 1 << 20, 1 << 20) };
+        var call = new CommandCall([SearchPart.Asking(Scope.Ordinary, SlotSet.All, OneIndex, Split(query))])
+        { Options = new(false, 1 << 20, 1 << 20) };
         call.Execute(new CommandContext(applied, ReplyBuffer.Unbudgeted(applied, 1 << 20)) { Search = search });
         Assert.NotNull(search.Open);
         return search;

@@ -131,7 +131,8 @@ public sealed class BackupTests : IDisposable
         using var store = new KeyValueStore();
         node.Shard.OwnStore = () =>
         {
-            for (int i = 0; i < 40; i++) store.Apply(store.AppliedIndex + 1, Command.EncodeSet([.. "{a}"u8, (byte)i], new byte[10_000]));
+            // The slot is larger than the most that one call copies.
+            for (int i = 0; i < 120; i++) store.Apply(store.AppliedIndex + 1, Command.EncodeSet([.. "{a}"u8, (byte)i], new byte[100_000]));
             return store;
         };
 

@@ -32,7 +32,8 @@ internal static class LockCommand
         {
             // Text before "--" that begins with a dash was meant as an option.
             if (result.Tokens is not [{ Value: ['-', ..] typed }, ..]) return;
-            string? near = OptionSpelling.Nearest(typed, [ttl.Name, wait.Name, application.Name, cluster.At.Name, "--server", cluster.As.Name]);
+            string? near = OptionSpelling.Nearest(
+                typed, [ttl.Name, wait.Name, application.Name, cluster.At.Name, "--server", cluster.As.Name]);
             result.AddError($"{typed.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}");
         });
 

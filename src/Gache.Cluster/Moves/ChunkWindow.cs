@@ -33,7 +33,8 @@ internal sealed class ChunkWindow(
     {
         if (records.Length > 0)
         {
-            SlotCommand import = begin with { Kind = CommandKind.Import, Number = nextNumber++, Checksum = isHanded ? SlotCommand.Handed : 0 };
+            SlotCommand import =
+                begin with { Kind = CommandKind.Import, Number = nextNumber++, Checksum = isHanded ? SlotCommand.Handed : 0 };
             byte[] command = import.Encode(records);
             sentBytes += command.Length;
             sent.Enqueue((command, ask(command)));

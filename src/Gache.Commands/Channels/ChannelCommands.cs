@@ -1,4 +1,3 @@
-using Gache.Store;
 using Gache.Store.Slots;
 
 namespace Gache.Commands.Channels;

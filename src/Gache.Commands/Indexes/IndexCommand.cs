@@ -1,6 +1,5 @@
 using Gache.Commands.Scripts;
 using Gache.Store;
-using Gache.Store.Effects;
 
 namespace Gache.Commands.Indexes;
 

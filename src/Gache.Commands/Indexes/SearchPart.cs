@@ -38,7 +38,7 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
     public static bool IsCommand(CommandRow row) => Command.Has(row);
 
     /// <summary>Returns the command for the shard of the first wanted slot.</summary>
-    /// <remarks>A scope in one slot wants all slots. The shard of its slot answers for them, because the others have no key of it.</remarks>
+    /// <remarks>A scope in one slot wants all slots. Its shard answers for them, because the others have no key of it.</remarks>
     public static Invocation Asking(Scope scope, SlotSet wanted, StoredCatalog catalog, byte[][] query)
     {
         int slot = scope.Slot ?? wanted.Slots.First();

@@ -1,6 +1,5 @@
 using Gache.Commands;
 using Gache.Commands.Acl;
-using Gache.Node.Applications;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 using Gache.Store;
@@ -84,7 +83,7 @@ internal sealed class Grant
     public Grant? Borrower { get; private init; }
 
     /// <summary>Collects the clients of this login while it is the older of an application's two passwords; else null.</summary>
-    public OldPasswordUse? OldPassword { get; set; }
+    public PasswordSenders? OldPassword { get; set; }
 
     /// <summary>True if the client has no login.</summary>
     public bool IsAnonymous => Name == AccessDocument.Anyone;

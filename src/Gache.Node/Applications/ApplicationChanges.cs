@@ -88,7 +88,7 @@ internal sealed class ApplicationChanges(
             if (present is null && document.Applications.Count >= Application.MaxCount)
                 return Refuse($"a cluster can have at most {Application.MaxCount} applications");
             if (present is not null && spreads == present.Slot.HasValue)
-                return Refuse($"'{name}' {(spreads is true ? "is in one slot" : "is spread")}, which cannot be changed. Copy it to a new one");
+                return Refuse($"'{name}' is {(spreads is true ? "in one slot" : "spread")}, which cannot be changed. Copy it to a new one");
             bool mayUseOneSlot = router.LowestFeatureLevel(shard()) >= FeatureGates.OneSlotApplications;
             if (present is null && spreads is false && !mayUseOneSlot)
                 return Refuse("an application in one slot needs a newer feature level. Run gache cluster upgrade first");

@@ -6,15 +6,9 @@ using Gache.Primitives;
 
 namespace Gache.Node.Applications;
 
-/// <summary>The clients that have sent the older of an application's two passwords to this node. Any thread may use it.</summary>
-/// <remarks>This type is also both ends of <see cref="NodeQuestion.OldPasswords"/>.</remarks>
-internal sealed class OldPasswordUse
+/// <summary>Finds the clients of applications' older passwords: both ends of <see cref="NodeQuestion.OldPasswords"/>.</summary>
+internal static class OldPasswordUse
 {
-    /// <summary>The most addresses that a node remembers for one application, and the most that a report names.</summary>
-    public const int MaxAddresses = 32;
-
-    private readonly Dictionary<string, long> lastUses = [];
-
     /// <summary>Returns this node's reply.</summary>
     /// <remarks>For each client it has the application (4 bytes), the connections (4), the idle seconds (4), and the address.</remarks>
     /// <param name="rules">This node's copy of the rights; null if it has none.</param>
@@ -24,8 +18,8 @@ internal sealed class OldPasswordUse
         AccessRules? rules, IEnumerable<(int Application, IPAddress? Address)> connected, TimeProvider time)
     {
         var writer = new ByteWriter();
-        foreach (((int id, string address), int count) in connected.CountBy(static one => (one.Application, NameOf(one.Address))))
-            Write(id, address, count, TimeSpan.Zero);
+        var counts = connected.CountBy(static one => (one.Application, PasswordSenders.NameOf(one.Address)));
+        foreach (((int id, string address), int count) in counts) Write(id, address, count, TimeSpan.Zero);
 
         foreach (Grant grant in rules?.OldPasswords ?? [])
         {
@@ -67,24 +61,6 @@ internal sealed class OldPasswordUse
             found.OrderBy(static one => one.Value.IdleSeconds).ThenBy(static one => one.Key.Address, StringComparer.Ordinal)
                 .ToLookup(static one => one.Key.Id, static one => one.Value),
             [.. nodes.AddressesWith(replies).Except(answered)]);
-    }
-
-    /// <summary>Records a login or an HTTP request. Beyond <see cref="MaxAddresses"/>, it forgets the longest idle client.</summary>
-    public void Add(IPAddress? address, long timestamp)
-    {
-        string name = NameOf(address);
-        lock (lastUses)
-        {
-            lastUses[name] = timestamp;
-            if (lastUses.Count > MaxAddresses) lastUses.Remove(lastUses.MinBy(static one => one.Value).Key);
-        }
-    }
-
-    private static string NameOf(IPAddress? address) => address?.Unmapped().ToString() ?? "unix-socket";
-
-    private KeyValuePair<string, long>[] Read()
-    {
-        lock (lastUses) return [.. lastUses];
     }
 }
 

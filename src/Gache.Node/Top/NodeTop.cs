@@ -59,7 +59,8 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
     private NodeTop? Parent { get; init; }
 
     /// <summary>Returns the object that samples an application. For any other scope, that is this one.</summary>
-    public NodeTop Of(Scope other) => !other.IsApplication ? this : ofApplications.GetOrAdd(other, new NodeTop(address, router, shard, other)
+    public NodeTop Of(Scope other) => !other.IsApplication ? this
+        : ofApplications.GetOrAdd(other, new NodeTop(address, router, shard, other)
     {
         Connections = Connections, Parent = this,
     });

@@ -97,7 +97,7 @@ internal static class SearchSettings
         }
     }
 
-    /// <summary>An application changes no setting of the cluster. Tuning has no effect anyway, and libraries set it at each start.</summary>
+    /// <summary>An application changes no setting of the cluster. Tuning has no effect, and libraries set it at each start.</summary>
     private static void AnswerApplication(SettingRow row, string text, SettingValues values, RespWriter reply)
     {
         if (row.Read(text.Trim(), out _) is { } wrong) reply.Error($"ERR {row.Names[0]}: {wrong}");

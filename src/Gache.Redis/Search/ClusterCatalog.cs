@@ -20,7 +20,8 @@ internal sealed class ClusterCatalog(RedisSession session, Permit permit)
     public Scope Scope { get; } = session.Login.Scope;
 
     /// <summary>The catalog that this command or this node has read last. Only <see cref="ReadAsync"/> makes it current.</summary>
-    public StoredCatalog Known { get; private set; } = session.Host.LastCatalogs.GetValueOrDefault(session.Login.Scope, StoredCatalog.Empty);
+    public StoredCatalog Known { get; private set; } =
+        session.Host.LastCatalogs.GetValueOrDefault(session.Login.Scope, StoredCatalog.Empty);
 
     /// <summary>Returns true if a scope is an application, and its shards are known to be too old for its indexes.</summary>
     /// <remarks>The leaders have the last word. But one of version 0.8.0 could not name the cause.</remarks>

@@ -80,7 +80,12 @@ internal static class TransactionCommands
     }
 
     private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
-        new(name, CommandGroup.Transactions, syntax, arity, summary) { Applications = ForApplications, Traits = traits, IsNeverQueued = true };
+        new(name, CommandGroup.Transactions, syntax, arity, summary)
+        {
+            Applications = ForApplications,
+            Traits = traits,
+            IsNeverQueued = true,
+        };
 
     private static async Task WatchAsync(RedisSession session, RespArgs args, RespWriter reply)
     {

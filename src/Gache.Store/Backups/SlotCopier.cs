@@ -94,7 +94,7 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
     /// <summary>Frees the old records. Call this on the thread that owns the store when no more pages are wanted.</summary>
     public void Abandon() => capture?.End();
 
-    /// <summary>Doubles the pages for each eighth of the limit, from a quarter on. A slot that begins again gets the most at once.</summary>
+    /// <summary>Doubles the pages for each eighth of the limit, from a quarter on. A slot that begins again gets the most.</summary>
     private int CountPages(long keptBytes) => begun.Tries > 1
         ? MostPagesAtOnce
         : Math.Min(MostPagesAtOnce, 1 << (int)Math.Clamp((8.0 * keptBytes / maxKeptBytes) - 1, 0, 8));

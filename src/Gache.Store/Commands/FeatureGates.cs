@@ -58,7 +58,7 @@ public static class FeatureGates
     /// <summary>An application's prefix does not count for the length of a key in a transaction, or of a prefix that is deleted.</summary>
     public const uint PrefixedKeys = 11;
 
-    /// <summary>A slot is not handed over while many of its dates have passed. A peer without this deletes all those keys at once.</summary>
+    /// <summary>A slot is not handed over while many of its dates have passed. A peer without this deletes those keys at once.</summary>
     public const uint BoundedHandOver = 11;
 
     /// <summary>A link between slots names its application. A peer without this cannot read such a link.</summary>

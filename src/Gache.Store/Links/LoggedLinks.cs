@@ -34,7 +34,8 @@ internal sealed class LoggedLinks
     public void Apply(IReadOnlyList<SlotLink> links, ulong time)
     {
         periods.RemoveAll(period => !Counts(period.Number, time));
-        if (periods.Count == 0 || periods[^1].Number < time / PeriodMilliseconds) periods.Add((time / PeriodMilliseconds, new OwnedLinks()));
+        if (periods.Count == 0 || periods[^1].Number < time / PeriodMilliseconds)
+            periods.Add((time / PeriodMilliseconds, new OwnedLinks()));
         foreach (SlotLink link in links) periods[^1].Links.Add(link);
         encoded = null;
     }

@@ -82,11 +82,11 @@ public sealed class ApplicationTests
 
         (_, JsonElement answer) = await cluster.AskAsync(HttpMethod.Post, "/redis", """["GET","a"]""", $"shop:{password}");
         Assert.Equal("1", answer.GetProperty("result").GetString());
-        foreach (string path in (string[])["/key/b", "/keys", "/watch?key=b", "/backup", "/apps"])
+        foreach (string path in (string[])["/backup", "/apps"])
         {
             (int status, JsonElement problem) = await cluster.AskAsync(HttpMethod.Get, path, login: $"shop:{password}");
             Assert.Equal((path, 403), (path, status));
-            Assert.Contains("POST /redis", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
+            Assert.Contains("concerns the cluster", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
         }
     }
 

@@ -115,7 +115,8 @@ public sealed partial class HttpKeyTests(HttpKeyTests.SharedCluster shared) : IC
                 JsonElement page = await shop.ReadAsync($"GET /keys?limit=1{order}{(cursor is "" ? "" : $"&cursor={cursor}")}");
                 listed.AddRange(page.GetProperty("keys").EnumerateArray().Select(static key => key.GetProperty("key").GetString()!));
                 cursor = page.TryGetProperty("cursor", out JsonElement next) ? next.GetString() : null;
-                Assert.DoesNotMatch(@"gache/[{\x80-\xFF][\x80-\xFF]{2}", Encoding.Latin1.GetString(Base64Url.DecodeFromChars(cursor)));
+                byte[] place = [.. Base64Url.DecodeFromChars(cursor).SkipLast(sizeof(uint))]; // a checksum ends it
+                Assert.DoesNotMatch(@"gache/[{\x80-\xFF][\x80-\xFF]{2}", Encoding.Latin1.GetString(place));
             }
 
             Assert.Equal(names, listed.Order(StringComparer.Ordinal));

@@ -15,9 +15,12 @@ public sealed class RepeatedHttpTests
         typeof(OrderedListingTests), typeof(CollectionValueTests), typeof(ItemPageTests),
     ];
 
-    /// <summary>The tests that depend on the slots of their keys, or that set up stores or logins by themselves.</summary>
+    /// <summary>The tests that use clients without a login, or a node that knows no logins yet.</summary>
     private static readonly string[] LeftOut =
     [
+        "BatchTests.A_body_in_another_encoding_is_told_to_send_UTF_8",
+        "CollectionValueTests.A_scan_at_a_follower_finds_a_type",
+        "WatchTests.A_browser_whose_watch_cannot_begin_yet_is_told_to_reconnect",
     ];
 
     public static TheoryData<string> Names =>

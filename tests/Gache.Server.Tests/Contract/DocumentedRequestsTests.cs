@@ -240,7 +240,8 @@ public sealed class DocumentedRequestsTests
             (SlotLink[])[new(LinkKind.Required, 0, slot, example), new(LinkKind.Growth, 0, slot)]), time: 0);
         return SlotReport.Of(store, time: 0, maxStoreBytes: 1 << 30) with
         {
-            Links = [("shop", store.Links.All(0))], Applications = [new(Databases.OneSlotFlag + 1, "mail")],
+            Links = [("shop", store.Links.All(0))],
+            Applications = [new(Databases.OneSlotFlag + 1, "mail")],
         };
     }
 

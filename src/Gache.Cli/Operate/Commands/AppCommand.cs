@@ -21,7 +21,8 @@ internal sealed class AppCommand
     private readonly ClusterOptions cluster = new();
     private readonly AppLoginOptions logins = new();
     private readonly Argument<string> name = new("NAME") { Description = "The name of the application, which is also its user name" };
-    private readonly Option<bool> rotate = new("--rotate") { Description = "Adds a second password, and prints it. The present one stays valid" };
+    private readonly Option<bool> rotate =
+        new("--rotate") { Description = "Adds a second password, and prints it. The present one stays valid" };
     private readonly Option<bool> revokeOld = new("--revoke-old") { Description = "Revokes the older password, and ends its connections" };
     private readonly Option<bool> revokeNew = new("--revoke-new") { Description = "Revokes the newer password: undoes --rotate" };
     private readonly Option<bool> update = new("--update") { Description = "Changes an application that exists with other options" };

@@ -61,10 +61,10 @@ internal static class AppMoveSubcommand
         [
             .. survey.Required.Where(group => !splits && group.Slots.Contains(slot) && group.Slots.Count(IsInSameShard) > 1),
         ];
-        return parted.Length == 0 ? MoveSubcommand.Review(view, survey, plan)
-            : Plan.Refused(
-                $"nothing was moved, because other keys share slot {slot} with {name}, and commands on them would fail after the move. "
-                + "To move it anyway, add --split") with { Findings = [.. LinkText.OfCause(parted, survey)] };
+        if (parted.Length == 0) return MoveSubcommand.Review(view, survey, plan);
+        string why = $"nothing was moved, because other keys share slot {slot} with {name}, "
+            + "and commands on them would fail after the move. To move it anyway, add --split";
+        return Plan.Refused(why) with { Findings = [.. LinkText.OfCause(parted, survey)] };
 
         bool IsInSameShard(int other) => owners[other] == owners[slot];
     }

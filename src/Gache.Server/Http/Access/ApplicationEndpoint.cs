@@ -74,7 +74,7 @@ internal sealed class ApplicationEndpoint(NodeParts node)
         json.WriteStartObject("oldPasswordUse"u8);
         json.WriteNumber("connections"u8, report.Clients[id].Sum(static client => client.Connections));
         json.WriteStartArray("clients"u8);
-        foreach (OldPasswordClient client in report.Clients[id].Take(OldPasswordUse.MaxAddresses))
+        foreach (OldPasswordClient client in report.Clients[id].Take(PasswordSenders.MaxAddresses))
         {
             json.WriteStartObject();
             json.WriteString("address"u8, client.Address);

@@ -2,7 +2,6 @@ using System.Globalization;
 using Gache.Node.Access;
 using Gache.Node.Applications;
 using Gache.Node.Problems;
-using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Redis;
 using Gache.Redis.Acl;

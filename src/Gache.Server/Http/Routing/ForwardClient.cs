@@ -112,7 +112,8 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         using Activity? span = RequestTracing.Source.StartActivity("forward", ActivityKind.Client);
         span?.SetTag("server.address", peer.ApiAddress);
         string target = Target.OriginForm(RawTarget.Of(context)).ToString();
-        var passed = new ForwardedRequest(hops, request.Method, target, HeadersOf(context, wait), body) { Scope = RequestScope.Of(context) };
+        var passed =
+            new ForwardedRequest(hops, request.Method, target, HeadersOf(context, wait), body) { Scope = RequestScope.Of(context) };
         (long asked, long began, TimeSpan? left) = (RequestTime.Now, router.Time.GetTimestamp(), wait?.Left);
         Reply reply = await TryAsync(context, permit, peer, passed, repeat).ConfigureAwait(false);
         if (repeat is not null && AttemptOf(reply, repeat, left - wait?.Left) is { WantsRetry: true } failed)
