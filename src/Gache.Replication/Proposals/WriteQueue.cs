@@ -62,6 +62,23 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
         else if (HashOfKey(write) is { } key) heldKeys.Add(key);
     }
 
+    /// <summary>Takes the held writes of a kind beyond half of the limit on writes. The oldest ones stay.</summary>
+    public List<WriteOperation> TakeHeldBeyondHalf(Predicate<WriteOperation> isOfKind)
+    {
+        List<WriteOperation> excess = [];
+        (int countLeft, long bytesLeft) = (bound.Requests / 2, bound.Bytes / 2);
+        for (int i = held.Count; i > 0; i--)
+        {
+            WriteOperation write = held.Dequeue();
+            bool counts = isOfKind(write);
+            if (counts && (countLeft <= 0 || bytesLeft <= 0)) excess.Add(write);
+            else held.Enqueue(write);
+            if (counts) (countLeft, bytesLeft) = (countLeft - 1, bytesLeft - write.QueuedBytes);
+        }
+
+        return excess;
+    }
+
     /// <summary>Puts the held writes back before all others.</summary>
     public void Release()
     {
