@@ -1,10 +1,13 @@
 using System.Text;
 using Gache.Commands.Indexes;
+using Gache.Commands.Scripts;
 using Gache.Search;
 using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using Gache.Store.Migration;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.WriteLimits;
 using Xunit;
@@ -105,6 +108,27 @@ public sealed class ApplicationIndexesTests : IDisposable
         Assert.Equal(0, old.Store.KeyCount);
     }
 
+    /// <summary>The log advises an import of these keys. One of the ordinary keys would bring back what clients have deleted.</summary>
+    [Fact]
+    public void A_drop_with_documents_is_a_deletion_of_its_application()
+    {
+        var deletions = new MassDeletions();
+        foreach (Scope scope in (Scope[])[Shop, Blog, Scope.Ordinary])
+        {
+            Fill(scope, 0, 3);
+            byte[]? entry = Run(keys, DocumentRemoval.Of(scope, OneIndex.Catalog.Indexes[0], [], ScanPosition.Start)).Entry;
+            Assert.Equal(new MassDeletion("FT.DROPINDEX DD", Database: 0, scope.Application), deletions.BegunBy(entry));
+        }
+    }
+
+    [Fact]
+    public void The_removal_of_an_application_is_no_deletion_of_ordinary_keys()
+    {
+        byte[][] prefixes = [CatalogKeys.PrefixOf(Shop), CodeKeys.PrefixOf(Shop), UnfinishedImports.PrefixOf(Shop)];
+        Assert.All(prefixes, static prefix => Assert.Null(new MassDeletions().BegunBy(
+            new DeleteRangeCommand(prefix, ScanPosition.Start, LastSlot: 100, MaxKeys: 1, MaxSlots: 1).Encode())));
+    }
+
     /// <summary>Those keys are a format. Earlier releases took the highest of the suffixes that give a slot.</summary>
     [Fact]
     public void The_key_of_a_copy_has_its_slot_and_names_its_scope()
@@ -126,7 +150,7 @@ public sealed class ApplicationIndexesTests : IDisposable
 
     private static byte[][] Split(string line) => [.. line.Split(' ').Select(Encoding.ASCII.GetBytes)];
 
-    private static (CommandEnd End, string Reply) Run(TestKeys on, params Invocation[] commands)
+    private static (CommandEnd End, string Reply, byte[]? Entry) Run(TestKeys on, params Invocation[] commands)
     {
         bool hasIndexes = on.Store.Indexes is { Bytes: > 0 };
         BatchLimits limits = BatchLimits.None with { Indexed = hasIndexes ? new IndexedWrites(long.MaxValue, long.MaxValue) : null };
@@ -137,8 +161,9 @@ public sealed class ApplicationIndexesTests : IDisposable
         rehearsal.BeginCommand(call.Slot, outdated: null);
         call.Execute(new CommandContext(rehearsal, reply));
         CommandEnd end = rehearsal.EndCommand(out _);
-        foreach (byte[] entry in rehearsal.End()) on.Apply(entry);
-        return (end, Encoding.Latin1.GetString(reply.Written.Span));
+        byte[]? last = null;
+        foreach (byte[] entry in rehearsal.End()) on.Apply(last = entry);
+        return (end, Encoding.Latin1.GetString(reply.Written.Span), last);
     }
 
     private CommandEnd Fill(Scope scope, int first, int count)

@@ -55,7 +55,7 @@ public static class DocumentRemoval
             break;
         }
 
-        (context.Stored as Rehearsal)?.NoteDroppedIndex(XxHash32.HashToUInt32(definition.Name, seed: context.Keys.Database));
+        (context.Stored as Rehearsal)?.NoteDroppedIndex(context.Scope, XxHash32.HashToUInt32(definition.Name));
         context.Reply.Array(3);
         context.Reply.Bulk(StoredCatalog.BytesOf(next.Slot));
         context.Reply.Bulk(next.After.Span);

@@ -47,7 +47,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private int changes; // the records that apply will change
     private long growth; // of the state, by the present command
     private bool stores;
-    private uint? droppedIndex; // by the present command
+    private ulong? droppedIndex; // by the present command
     private int reservedBytes;
     private long writtenBytes; // of the values that the present command has stored, and not replaced
     private bool hasPadding; // a value of the present command may end with spare zeros
@@ -135,8 +135,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <summary>Notes that the present command is a slice of <c>FT.DROPINDEX DD</c>, so that members log a restore point.</summary>
+    /// <param name="scope">The owner of the index. Its id stands above the hash.</param>
     /// <param name="index">A hash of the index's name. It is short, because the high bits of a receipt's number are flags.</param>
-    public void NoteDroppedIndex(uint index) => droppedIndex = index;
+    public void NoteDroppedIndex(Scope scope, uint index) => droppedIndex = ((ulong)scope.Application << 32) | index;
 
     /// <inheritdoc/>
     public override void BeginCommand(int slot, SlotSet? outdated)

@@ -21,7 +21,7 @@ public sealed class MassDeletions
         if (EffectsEntry.TryOpen(command, out EffectsEntry effects)) return effects.IsFlush ? FlushOf(effects) : DropOf(effects, command);
         if ((CommandKind)command[0] != CommandKind.DeleteRange) return null;
         DeleteRangeCommand slice = DeleteRangeCommand.Parse(Command.WithoutTag(command)[Command.HeadBytes..])!;
-        if (slice.Prefix.Span.StartsWith(ReservedKeys.Code)) return null; // it ends the removal of an application
+        if (EndsRemoval(slice.Prefix.Span)) return null;
         ulong prefix = XxHash3.HashToUInt64(slice.Prefix.Span);
         ulong time = Command.TimeOf(command);
         bool continues = lastSlices.TryGetValue(prefix, out var last)
@@ -33,6 +33,10 @@ public sealed class MassDeletions
         int database = Databases.Of(slice.Prefix.Span);
         return database == Databases.None ? new(ByPrefix, Database: null) : OfDatabases(ByPrefix, database, database);
     }
+
+    /// <summary>The removal of an application deletes these records after its keys.</summary>
+    private static bool EndsRemoval(ReadOnlySpan<byte> prefix) => prefix.StartsWith(ReservedKeys.Code)
+        || prefix.StartsWith(ReservedKeys.NamedImport) || prefix.StartsWith(ReservedKeys.ApplicationIndexes);
 
     private static MassDeletion FlushOf(EffectsEntry effects)
     {
@@ -52,7 +56,7 @@ public sealed class MassDeletions
             bool continues = lastSlices.TryGetValue(id.Number, out var last) && time < last.Time + PauseMilliseconds;
             if (lastSlices.Count >= MaxPrefixes) lastSlices.Clear();
             lastSlices[id.Number] = (0, time);
-            if (!continues) return new MassDeletion("FT.DROPINDEX DD", Database: 0);
+            if (!continues) return new MassDeletion("FT.DROPINDEX DD", Database: 0, Application: (int)(id.Number >> 32));
         }
 
         return null;
