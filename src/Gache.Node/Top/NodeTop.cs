@@ -39,6 +39,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
     private Task measuring = Task.CompletedTask;
     private long lastAsked;
     private int leases; // of this object, and of those for its applications
+    private int walks; // of its applications that pause between two slices
 
     /// <summary>Counts requests; null while nobody looks.</summary>
     public RequestSample? Sample => sample;
@@ -144,7 +145,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
             SlotSet? outdated = router.Cluster?.Outdated;
             Inspected<bool> read =
                 await own.InspectOwnAsync(Grant.Forwarded, (store, _) => store.ReadSizes(slice, outdated)).ConfigureAwait(false);
-            await Task.Delay(BetweenSlices, router.Time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // off the replica's thread
+            await PauseAsync().ConfigureAwait(false);
             if (read.Refusal is not null) return;
             census.Add(slice);
         }
@@ -156,5 +157,13 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
         }
 
         await Task.Delay(BetweenWalks, router.Time).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits after a slice, off the replica's thread. Each team may start a walk, so those of applications share a pace.</summary>
+    private async Task PauseAsync()
+    {
+        int walking = Parent is null ? 1 : Interlocked.Increment(ref Parent.walks);
+        await Task.Delay(BetweenSlices * walking, router.Time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        if (Parent is not null) Interlocked.Decrement(ref Parent.walks);
     }
 }

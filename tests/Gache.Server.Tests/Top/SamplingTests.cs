@@ -72,6 +72,23 @@ public sealed class SamplingTests
     }
 
     [Fact]
+    public async Task The_walks_of_several_applications_together_take_as_much_of_a_leader_as_one()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Shard.LooksAtKeys = true;
+        var clock = new TimerClock();
+        var top = new NodeTop("here", new Router(clock, Router.ToThreadPool, TimeSpan.FromSeconds(1)), () => node.Served, Scope.Ordinary);
+
+        for (int id = 1; id <= 3; id++)
+        {
+            top.Of(Scope.Of(id)).Report();
+            await Polling.UntilAsync(() => clock.Delays.Count == 2 * id); // its lease, and the pause after a slice
+        }
+
+        Assert.Equal([8, 16, 24], clock.Delays.Where(static one => one < NodeTop.Lease).Select(static one => one.TotalMilliseconds));
+    }
+
+    [Fact]
     public void A_report_after_a_pause_does_not_show_the_load_before_it()
     {
         var clock = new TimerClock();
@@ -129,6 +146,8 @@ public sealed class SamplingTests
 
         public ConcurrentQueue<Action> Timers { get; } = new();
 
+        public ConcurrentQueue<TimeSpan> Delays { get; } = new();
+
         public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
         public override long GetTimestamp() => Now.Ticks;
@@ -136,6 +155,7 @@ public sealed class SamplingTests
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             Timers.Enqueue(() => callback(state));
+            Delays.Enqueue(dueTime);
             return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
         }
 
