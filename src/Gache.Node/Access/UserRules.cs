@@ -17,7 +17,8 @@ internal static class UserRules
         "+@all -@dangerous -cluster -function -dbsize -script|flush -script|kill +info +keys +restore +role +sort +sort_ro";
 
     /// <summary>The further commands for such a user of an application. Each checks the user's keys itself, or shows none.</summary>
-    private const string InApplication = "+cluster +config|get +dbsize +flushall +flushdb +ft._list +ft.dropindex";
+    private const string InApplication =
+        "+cluster +config|get +dbsize +flushall +flushdb +ft._list +ft.dropindex +function -function|kill";
 
     /// <summary>The user that <c>ACL SETUSER</c> starts from.</summary>
     public static readonly AccessUser New = AccessUser.Nobody.WithRules(AclRules.None) with { IsOff = true };

@@ -215,6 +215,26 @@ public sealed class ApplicationUserTests
         await PlayAsync(logins[1], "DEL a => :1");
     }
 
+    [Fact]
+    public async Task A_user_with_all_keys_loads_functions_as_it_does_outside_an_application()
+    {
+        const string Library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        await cluster.AddAsync("shop");
+        RespClient worker = await AddAsync("worker", ""), clerk = await AddAsync("clerk", "order:");
+
+        Assert.Equal("\"lib\"", await worker.AskAsync("FUNCTION", "LOAD", Library));
+        await PlayAsync(worker, "FCALL one 0 => :1\nFUNCTION KILL => -NOPERM");
+        Assert.StartsWith("-NOPERM", await clerk.AskAsync("FUNCTION", "LOAD", "REPLACE", Library), StringComparison.Ordinal);
+        await PlayAsync(clerk, "FUNCTION LIST => [\nFUNCTION FLUSH => -NOPERM\nFUNCTION DUMP => -NOPERM");
+
+        async Task<RespClient> AddAsync(string name, string prefix)
+        {
+            string file = await cluster.TypeAsync(["access", "add", name, "--app", "shop", "--read", prefix, "--write", prefix]);
+            return await cluster.LogInAsync(0, file.Split($"\"{name}:")[1].Split('"')[0]);
+        }
+    }
+
     private static async Task<RespClient> BorrowAsync(ApplicationCluster cluster, string application)
     {
         RespClient client = await cluster.LogInAsync(0, "root");
