@@ -277,6 +277,9 @@ internal sealed class RedisHost : IDisposable
     /// <summary>Limits the dumps that are made or sent at once (P10).</summary>
     public SemaphoreSlim Dumps { get; } = new(SyncCommands.MostAtOnce);
 
+    /// <summary>The applications that have one of <see cref="Dumps"/>. None may take a second.</summary>
+    public ConcurrentDictionary<Scope, bool> DumpingApplications { get; } = [];
+
     /// <summary>Takes one of <see cref="Dumps"/> by the given function. It may first disconnect a stalled client.</summary>
     public Func<Func<bool>, ValueTask<bool>> TakeDumpPlace { get; init; } = static tryTake => new(tryTake());
 

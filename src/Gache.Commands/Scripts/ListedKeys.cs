@@ -52,7 +52,7 @@ internal static class ListedKeys
         long count = DefaultCount;
         ScanPosition? from = !Numbers.TryParse(args.Span(1), out long cursor) || cursor < 0 ? null
             : cursor < Slot.Count ? new ScanPosition((int)cursor, default)
-            : context.Stored.ScriptCursors?.Find((ulong)cursor, out _);
+            : context.Stored.ScriptCursors?.Find(context.Scope, (ulong)cursor, out _);
         string? error = from is null ? "ERR invalid cursor" : null;
         for (int i = 2; i < args.Count && error is null; i += 2)
         {

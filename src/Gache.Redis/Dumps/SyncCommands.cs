@@ -71,6 +71,7 @@ internal static partial class SyncCommands
                 ? "NOPERM a dump needs the permissions --observe and --read '', or the rule %R~*"
             : session.Sync == SyncRequest.Replication ? NoReplicas
             : session.Host.Shard is not { } own ? RedisErrors.Starting
+            : grant.Scope.IsApplication ? await SendOfApplicationAsync(session, grant, permit, own).ConfigureAwait(false)
             : await SendAsync(session, grant, permit, own).ConfigureAwait(false);
         if (error is not null) reply.Error(error);
     }
@@ -103,6 +104,22 @@ internal static partial class SyncCommands
         }
 
         return null;
+    }
+
+    /// <summary>Leaves the node's other dump to the neighbours and to the operator (P19).</summary>
+    private static async Task<RespError?> SendOfApplicationAsync(RedisSession session, Grant grant, Permit permit, IShard own)
+    {
+        if (!session.Host.DumpingApplications.TryAdd(grant.Scope, true))
+            return new(ErrorKind.Overloaded, "TRYAGAIN this node is already sending a dump of this application: ask another node");
+
+        try
+        {
+            return await SendAsync(session, grant, permit, own).ConfigureAwait(false);
+        }
+        finally
+        {
+            session.Host.DumpingApplications.TryRemove(grant.Scope, out _);
+        }
     }
 
     private static async Task<RespError?> SendAsync(RedisSession session, Grant grant, Permit permit, IShard own)

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Gache.Cluster.Slots;
 using Gache.Node.Requests;
+using Gache.Store;
 using Gache.Store.Scans;
 
 namespace Gache.Redis.Keyspace;
@@ -18,23 +19,25 @@ internal sealed class CursorKeepers
     public CursorKeepers(ScanCursors own, AllNodes nodes)
     {
         this.nodes = nodes;
-        nodes.ReplyTo(NodeQuestion.FindScanCursor, body => body.Length == sizeof(ulong)
-            ? own.Find(BinaryPrimitives.ReadUInt64LittleEndian(body.Span), out _)?.After ?? default
-            : default);
+        nodes.ReplyTo(NodeQuestion.FindScanCursor, body =>
+            body.Length == ScopeWire.Bytes + sizeof(ulong) && ScopeWire.Read(body) is { } scope
+                ? own.Find(scope, BinaryPrimitives.ReadUInt64LittleEndian(body.Span[ScopeWire.Bytes..]), out _)?.After ?? default
+                : default);
     }
 
-    /// <summary>Returns the last key of a cursor; empty if no other node remembers it.</summary>
-    public async Task<ReadOnlyMemory<byte>> FindAsync(ulong cursor)
+    /// <summary>Returns the last key of a scope's cursor; empty if no other node remembers it.</summary>
+    public async Task<ReadOnlyMemory<byte>> FindAsync(Scope scope, ulong cursor)
     {
-        byte[] body = new byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(body, cursor);
+        byte[] number = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(number, cursor);
+        ReadOnlyMemory<byte> body = ScopeWire.Encode(scope, number);
         ILookup<bool, ClusterPeer> byRecent = nodes.Others().ToLookup(peer => recent.Contains(peer.ApiAddress));
         ReadOnlyMemory<byte> key = await AskAsync(byRecent[true], body).ConfigureAwait(false);
         return key.IsEmpty ? await AskAsync(byRecent[false], body).ConfigureAwait(false) : key;
     }
 
     /// <summary>Returns the first key that a node names. So a silent node delays only a cursor that no other one knows.</summary>
-    private Task<ReadOnlyMemory<byte>> AskAsync(IEnumerable<ClusterPeer> asked, byte[] body)
+    private Task<ReadOnlyMemory<byte>> AskAsync(IEnumerable<ClusterPeer> asked, ReadOnlyMemory<byte> body)
     {
         var found = new TaskCompletionSource<ReadOnlyMemory<byte>>();
         int open = 1;

@@ -86,8 +86,8 @@ internal sealed class KeyListing
         RespError? error = null;
         for (int pages = 0; error is null && last.IsEmpty && at.Slot == slot; pages++)
         {
-            if (pages == 1 && await server.CursorKeepers!.FindAsync(cursor).ConfigureAwait(false) is { IsEmpty: false } named)
-                return await ReadAsync(new ScanPosition(slot, named), ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
+            if (pages == 1 && await server.CursorKeepers!.FindAsync(session.Scope, cursor).ConfigureAwait(false) is { Length: > 0 } key)
+                return await ReadAsync(new ScanPosition(slot, key), ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
 
             if (pages > 0 && !await MayGoOnAsync().ConfigureAwait(false)) return (at, RedisErrors.Late);
             (Page page, error) = await PageAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);

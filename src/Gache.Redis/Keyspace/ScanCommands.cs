@@ -77,7 +77,7 @@ internal static class ScanCommands
     private static async Task ScanAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         if (!ulong.TryParse(args.Span(1), NumberStyles.None, CultureInfo.InvariantCulture, out ulong cursor)
-            || session.Host.Cursors.Find(cursor, out ulong unknown) is not { } from)
+            || session.Host.Cursors.Find(session.Scope, cursor, out ulong unknown) is not { } from)
         {
             reply.Error("ERR invalid cursor");
             return;

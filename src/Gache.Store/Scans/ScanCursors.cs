@@ -22,7 +22,7 @@ public sealed class ScanCursors
     private const ulong NumberMask = (1ul << NumberBits) - 1;
 
     private readonly Lock gate = new();
-    private readonly Dictionary<ulong, LinkedListNode<Kept>> keys = [];
+    private readonly Dictionary<(Scope Owner, ulong Number), LinkedListNode<Kept>> keys = [];
     private readonly LinkedList<Kept> open = []; // no client has continued from them yet; the oldest first
     private readonly LinkedList<Kept> used = []; // they go first, so that a quick scan does not push out the cursor of a slow one
     private int bytes;
@@ -36,12 +36,12 @@ public sealed class ScanCursors
         if (position.IsEnd) return 0;
         ulong slot = (ulong)position.Slot << NumberBits;
         if (position.After.IsEmpty && position.Slot > 0) return slot;
-        ulong number = NumberOf(position.After.Span);
+        (Scope owner, ulong number) = (Scope.OfKey(position.After.Span), NumberOf(position.After.Span));
         lock (gate)
         {
-            if (!keys.TryGetValue(number, out LinkedListNode<Kept>? kept))
+            if (!keys.TryGetValue((owner, number), out LinkedListNode<Kept>? kept))
             {
-                keys.Add(number, kept = new(new Kept(number, position.After.ToArray())));
+                keys.Add((owner, number), kept = new(new Kept(number, position.After.ToArray())));
                 bytes += position.After.Length;
             }
 
@@ -54,11 +54,12 @@ public sealed class ScanCursors
     }
 
     /// <summary>Returns the position of a cursor; null if there is no such slot.</summary>
+    /// <param name="scope">The client's scope. It finds no cursor of another one, which would confirm a guessed name (P13).</param>
     /// <param name="cursor">The cursor.</param>
     /// <param name="unknown">
     /// The number of the last key if this node does not remember it; else 0. The position is then the beginning of the slot.
     /// </param>
-    public ScanPosition? Find(ulong cursor, out ulong unknown)
+    public ScanPosition? Find(Scope scope, ulong cursor, out ulong unknown)
     {
         unknown = 0;
         int slot = (int)Math.Min(cursor >> NumberBits, int.MaxValue);
@@ -67,7 +68,8 @@ public sealed class ScanCursors
         if (number == 0) return new ScanPosition(slot, default);
         lock (gate)
         {
-            if (keys.TryGetValue(number, out LinkedListNode<Kept>? kept) && !kept.Value.IsAmbiguous && Slot.Of(kept.Value.Key) == slot)
+            if (keys.TryGetValue((scope, number), out LinkedListNode<Kept>? kept)
+                && !kept.Value.IsAmbiguous && Slot.Of(kept.Value.Key) == slot)
             {
                 CountScans(kept, -1);
                 return new ScanPosition(slot, kept.Value.Key);
@@ -88,7 +90,7 @@ public sealed class ScanCursors
     private void Forget(LinkedListNode<Kept> kept)
     {
         kept.List!.Remove(kept);
-        keys.Remove(kept.Value.Number);
+        keys.Remove((Scope.OfKey(kept.Value.Key), kept.Value.Number));
         bytes -= kept.Value.Key.Length;
     }
 

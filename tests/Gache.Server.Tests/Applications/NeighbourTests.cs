@@ -1,4 +1,8 @@
+using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
 using Gache.EndToEnd.Harness;
 using Xunit;
 using static Gache.Server.Tests.Applications.ApplicationCluster;
@@ -65,6 +69,53 @@ public sealed class NeighbourTests
         Assert.Equal(accepted, done);
         Assert.Equal($":{rounds}", await (await cluster.LogInAsync(0, blog)).AskLineAsync("DBSIZE"));
         Assert.Contains(":0", await Task.WhenAll(caches.Select(static cache => cache.AskLineAsync("EXISTS 0:0 0:1 0:2 0:3"))));
+    }
+
+    /// <summary>A cursor is the hash of a name. So another reply would confirm a guessed name (P13).</summary>
+    [Theory]
+    [InlineData(0, "SCAN CURSOR MATCH {b}* COUNT 1")]
+    [InlineData(1, "SCAN CURSOR MATCH {b}* COUNT 1")]
+    [InlineData(0, "EVAL return(redis.call('SCAN','CURSOR','MATCH','{b}*','COUNT',1)) 1 {b}")]
+    public async Task The_cursor_of_a_neighbor_gets_the_same_reply_as_an_unknown_one(int node, string scan)
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        RespClient shop = await cluster.LogInAsync(node, await cluster.AddAsync("shop", Spread));
+        RespClient blog = await cluster.LogInAsync(0, await cluster.AddAsync("blog", Spread));
+        foreach (RespClient client in (RespClient[])[shop, blog])
+            await client.AskAsync(["MSET", .. Enumerable.Range(0, 1_100).SelectMany(static i => (string[])[$"{{b}}{i}", "v"])]);
+
+        ulong cursor = ulong.Parse((await AskAsync(blog, 0)).Split('"')[1], CultureInfo.InvariantCulture);
+        Assert.NotEqual(0ul, cursor);
+        Assert.Equal(await AskAsync(shop, cursor ^ 1), await AskAsync(shop, cursor));
+
+        Task<string> AskAsync(RespClient client, ulong at) =>
+            client.AskLineAsync(scan.Replace("CURSOR", $"{at}", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task One_application_cannot_take_all_dumps_of_a_node()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        string password = await cluster.AddAsync("shop");
+        RespClient shop = await cluster.LogInAsync(0, password);
+        for (int i = 0; i < 24; i++) await shop.AskAsync("SET", $"k{i}", RandomNumberGenerator.GetHexString(1_000_000));
+        using TcpClient first = new() { ReceiveBufferSize = 4_096 }, second = new(), ofNeighbor = new();
+
+        Assert.StartsWith("$", await BeginDumpAsync(first, password), StringComparison.Ordinal);
+        Assert.StartsWith("-TRYAGAIN", await BeginDumpAsync(second, password), StringComparison.Ordinal);
+        Assert.StartsWith("$", await BeginDumpAsync(ofNeighbor, await cluster.AddAsync("blog")), StringComparison.Ordinal);
+
+        async Task<string> BeginDumpAsync(TcpClient client, string login)
+        {
+            CancellationToken end = TestContext.Current.CancellationToken;
+            await client.ConnectAsync(IPEndPoint.Parse(cluster.Nodes.Api(0)), end);
+            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"AUTH {login}\r\nSYNC\r\n"), end);
+            using var lines = new StreamReader(client.GetStream(), leaveOpen: true);
+            string? line;
+            do line = await lines.ReadLineAsync(end);
+            while (line is "+OK" or ""); // empty lines keep the client waiting
+            return line!;
+        }
     }
 
     /// <summary>Runs rounds until the end, and returns their number.</summary>

@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Store;
 using Gache.Store.Scans;
 using Xunit;
 
@@ -215,11 +216,11 @@ public sealed class CommandTests
         int slot = Gache.Store.Slots.Slot.Of("{t}"u8);
         ulong cursor = one.Add(new ScanPosition(slot, "{t}1"u8.ToArray()));
         other.Add(new ScanPosition(slot, "{t}9"u8.ToArray()));
-        Assert.Equal("{t}1"u8, one.Find(cursor, out ulong unknown)!.Value.After.Span);
+        Assert.Equal("{t}1"u8, one.Find(Scope.Ordinary, cursor, out ulong unknown)!.Value.After.Span);
         Assert.Equal(0ul, unknown);
-        Assert.Equal(slot, other.Find(cursor, out unknown)!.Value.Slot);
+        Assert.Equal(slot, other.Find(Scope.Ordinary, cursor, out unknown)!.Value.Slot);
         Assert.Equal(ScanCursors.NumberOf("{t}1"u8), unknown);
-        Assert.True(other.Find(cursor, out _)!.Value.After.IsEmpty);
+        Assert.True(other.Find(Scope.Ordinary, cursor, out _)!.Value.After.IsEmpty);
     }
 
     [Fact]
@@ -228,9 +229,10 @@ public sealed class CommandTests
         var cursors = new ScanCursors();
         int slot = Gache.Store.Slots.Slot.Of("{t}"u8);
         ulong slow = cursors.Add(new ScanPosition(slot, "{t}slow"u8.ToArray()));
-        for (int i = 0; i < 2 * ScanCursors.Most; i++) cursors.Find(cursors.Add(new(slot, Encoding.ASCII.GetBytes($"{{t}}{i}"))), out _);
+        for (int i = 0; i < 2 * ScanCursors.Most; i++)
+            cursors.Find(Scope.Ordinary, cursors.Add(new(slot, Encoding.ASCII.GetBytes($"{{t}}{i}"))), out _);
 
-        Assert.Equal("{t}slow"u8, cursors.Find(slow, out _)!.Value.After.Span);
+        Assert.Equal("{t}slow"u8, cursors.Find(Scope.Ordinary, slow, out _)!.Value.After.Span);
     }
 
     [Fact]
@@ -241,8 +243,8 @@ public sealed class CommandTests
         ulong Add(int n) => cursors.Add(new ScanPosition(slot, Encoding.ASCII.GetBytes($"{{t}}{n}".PadRight(60_000))));
         ulong[] given = [.. Enumerable.Range(0, 300).Select(Add)];
 
-        Assert.True(cursors.Find(given[0], out _)!.Value.After.IsEmpty);
-        Assert.Equal(60_000, cursors.Find(given[100], out _)!.Value.After.Length);
+        Assert.True(cursors.Find(Scope.Ordinary, given[0], out _)!.Value.After.IsEmpty);
+        Assert.Equal(60_000, cursors.Find(Scope.Ordinary, given[100], out _)!.Value.After.Length);
     }
 
     /// <summary>redis-py reads these fields as numbers, and fails if one is missing.</summary>
