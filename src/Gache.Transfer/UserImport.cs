@@ -94,6 +94,7 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
         if (isDefault && user is { IsOff: true }) user = user with { TakesAnyPassword = false };
         if (isDefault && known is { IsOff: true }) known = known with { TakesAnyPassword = false };
         var step = new Step(line.Name, user, before, HasMore: user is not null && known is not null && HasMore(known, user));
+        if (isDefault && target.Application is not null) return step.End("left out: the application's password takes its place");
         if (user is null) return step.Fail($"refused: {fault}");
         if (known is not null && AreEqual(user, known)) return step.End("the same in gache");
         if (mode == TransferMode.Verify) return step.Fail(known is null ? "missing in gache" : "different in gache");

@@ -28,7 +28,7 @@ internal static class ImportCommand
 
     private static readonly string[] OfKeys =
     [
-        "--prefix", "--db", "--to-db", "--app", "--from-app", "--no-apps", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl",
+        "--prefix", "--db", "--to-db", "--from-app", "--no-apps", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl",
         "--count-downtime", "--conflict-prefix",
     ];
 

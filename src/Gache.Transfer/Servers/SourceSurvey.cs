@@ -78,8 +78,8 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         report.AddSection("missingCommands", "Commands in use that gache lacks", [.. FindMissingCommands()]);
         if (target.Application is { } name) report.AddSection("needs", "The application needs", [.. FindNeedsOf(name)]);
         else report.AddSection("needs", "The nodes need", [.. FindMemory(), .. FindOptions(hasLogin)]);
-        if (target.Application is null && FindUsers() is [_, ..] users)
-            report.AddSection("users", "Users (copy them with gache import --users)", users);
+        string app = target.Application is null ? "" : $" --app {target.Application}";
+        if (FindUsers() is [_, ..] users) report.AddSection("users", $"Users (copy them with gache import --users{app})", users);
         if (FindReplicationError(source) is { } error) unseen.Add($"replication (REPLCONF), so use --mirror instead of --follow: {error}");
         report.AddSection("unseen", "Checks skipped", [.. unseen.Distinct()]);
     }

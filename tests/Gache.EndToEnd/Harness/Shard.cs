@@ -109,6 +109,9 @@ internal sealed class Shard : IAsyncDisposable
         return JsonElement.Parse(added.Text).GetProperty("password").GetString()!;
     }
 
+    /// <summary>Adds two applications, and returns their passwords after that of the nodes. All three have keys of their own.</summary>
+    public async Task<string[]> AddTwinsAsync() => [First.Password!, await AddApplicationAsync("shop"), await AddApplicationAsync("twin")];
+
     /// <summary>Transfers the leadership to a node, unless it leads already, and waits until it does.</summary>
     public Task TransferToAsync(Node node) => Wait.UntilAsync($"{node.Name} leads", async () =>
     {

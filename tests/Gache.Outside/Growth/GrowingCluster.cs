@@ -16,6 +16,9 @@ internal sealed class GrowingCluster : IAsyncDisposable
     /// <summary>The nodes of the first shard. Clients know only these.</summary>
     public Node[] OldNodes => shards[0];
 
+    /// <summary>The nodes of the shard that was added last.</summary>
+    public Node[] NewNodes => shards[^1];
+
     public string Folder => folder.Path;
 
     /// <summary>Starts three nodes, and waits until all of them vote. Each shard but the first gets <c>--add-to</c>.</summary>
@@ -36,10 +39,13 @@ internal sealed class GrowingCluster : IAsyncDisposable
     }
 
     /// <summary>Types <c>gache cluster … --yes</c>, and returns the exit code and the output.</summary>
-    public async Task<(int Code, string Output)> TypeAsync(params string[] words)
+    public Task<(int Code, string Output)> TypeAsync(params string[] words) => RunAsync(["cluster", .. words, "--yes"]);
+
+    /// <summary>Runs a command of <c>gache</c> as the administrator, and returns the exit code and the output.</summary>
+    public async Task<(int Code, string Output)> RunAsync(params string[] words)
     {
         var login = new Dictionary<string, string> { ["GACHE_PASSWORD"] = Password };
-        string[] arguments = ["cluster", .. words, "--yes", "--at", OldNodes[0].Api];
+        string[] arguments = [.. words, "--at", OldNodes[0].Api];
         await using var command = new ChildProcess(words[0], ServerBinary.Cli, arguments, Folder, login);
         return (await command.ExitAsync(MoveTimeout), $"{command.Log}");
     }

@@ -4,6 +4,7 @@ using Gache.Tests;
 namespace Gache.Outside.Libraries;
 
 /// <summary>Libraries read through their own caches at one follower, and write at the other, while leaders are killed.</summary>
+/// <remarks>Two applications run node-redis too, with the same names.</remarks>
 public sealed class ClientCacheTests
 {
     private static readonly string Sources = Path.Combine(ServerBinary.Root, "tests/Gache.Outside/Libraries");
@@ -19,7 +20,8 @@ public sealed class ClientCacheTests
 
     private static async Task PlayAsync(int kills, bool withPython)
     {
-        await using Shard shard = await Shard.StartAsync(3, "--request-timeout", "30s");
+        await using Shard shard = await Shard.StartWithPasswordAsync("root", "--request-timeout", "30s");
+        string[] passwords = await shard.AddTwinsAsync();
         var environment = new Dictionary<string, string>
         {
             ["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "node")),
@@ -29,9 +31,9 @@ public sealed class ClientCacheTests
         // The libraries' own nodes stay alive. A new connection would empty their caches, and so hide a missed invalidation.
         Node victim = await shard.LeaderAsync();
         string[] addresses = [.. shard.Nodes.Where(one => one != victim).Select(one => one.Api)];
-        await using ChildProcess node = Start("node", "node/client-cache.js");
-        await using ChildProcess? python = withPython ? Start("python3", "python/client_cache.py") : null;
-        ChildProcess[] programs = python is null ? [node] : [node, python];
+        await using ChildProcess node = StartNode(passwords[0]), shop = StartNode(passwords[1]), twin = StartNode(passwords[2]);
+        await using ChildProcess? python = withPython ? Start("python3", "python/client_cache.py", passwords[0]) : null;
+        ChildProcess[] programs = python is null ? [node, shop, twin] : [node, shop, twin, python];
         await AwaitRoundsAsync();
         for (int i = 0; i < kills; i++)
         {
@@ -52,8 +54,11 @@ public sealed class ClientCacheTests
             TestContext.Current.SendDiagnosticMessage(program.Output.Lines[^1]);
         }
 
-        ChildProcess Start(string program, string file) =>
-            new(program, program, [Path.Combine(Sources, file), .. addresses], shard.Folder.Path, environment);
+        ChildProcess StartNode(string password) => Start("node", "node/client-cache.js", password);
+
+        ChildProcess Start(string program, string file, string password) => new(
+            program, program, [Path.Combine(Sources, file), .. addresses.Select(at => $":{password}@{at}")],
+            shard.Folder.Path, environment);
 
         async Task AwaitRoundsAsync()
         {

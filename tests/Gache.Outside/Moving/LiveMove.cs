@@ -12,6 +12,9 @@ internal sealed class LiveMove(int sourcePort, IEnumerable<Node> nodes, TestFold
 
     public string Source => $"redis://127.0.0.1:{sourcePort}";
 
+    /// <summary>Variables for the tool, such as its login.</summary>
+    public Dictionary<string, string> Variables { get; } = [];
+
     /// <summary>Starts Debian's server, or the one that <c>GACHE_FOLLOW_SERVER</c> names.</summary>
     public static RealRedis StartSource(TestFolder folder, params string[] options) => new(
         folder.Path, ["--repl-diskless-sync-delay", "0", "--repl-backlog-size", "256mb", "--dbfilename", $"{Guid.NewGuid()}", .. options],
@@ -45,7 +48,7 @@ internal sealed class LiveMove(int sourcePort, IEnumerable<Node> nodes, TestFold
     public ChildProcess Start(params string[] args)
     {
         string[] all = [.. args, "--at", string.Join(',', nodes.Select(static node => node.Api))];
-        processes.Add(new ChildProcess(args[0], ServerBinary.Cli, all, folder.Path));
+        processes.Add(new ChildProcess(args[0], ServerBinary.Cli, all, folder.Path, Variables));
         return processes[^1];
     }
 
@@ -53,9 +56,9 @@ internal sealed class LiveMove(int sourcePort, IEnumerable<Node> nodes, TestFold
 
     public Task ImportAsync(int exitCode, string message, params string[] args) => EndsAsync(Start(["import", .. args]), exitCode, message);
 
-    public async Task FinishAsync(ChildProcess following)
+    public async Task FinishAsync(ChildProcess following, params string[] options)
     {
-        await ImportAsync(0, "gache has all changes", "--finish");
+        await ImportAsync(0, "gache has all changes", ["--finish", .. options]);
         await EndsAsync(following, 0, "the import is finished");
     }
 

@@ -36,17 +36,22 @@ public sealed class QueueTests
 
     /// <summary>Its workers claim a job with <c>WATCH</c> on a missing key. Its producer does not repeat an aborted transaction.</summary>
     [Fact]
-    public async Task The_workers_of_arq_do_each_job_once_at_a_follower()
+    public async Task The_workers_of_arq_do_each_job_once_at_a_follower_inside_and_outside_an_application()
     {
         string python = Path.Combine(ReleasedProgram.CacheFolder(), "gache/arq/bin/python");
         Assert.True(File.Exists(python), $"arq is missing at {python}. Run .ci/run outside");
-        await using Shard shard = await Shard.StartAsync(3, "--request-timeout", "30s");
+        await using Shard shard = await Shard.StartWithPasswordAsync("root", "--request-timeout", "30s");
         Node leader = await shard.LeaderAsync(), follower = shard.Nodes.First(node => node != leader);
         string[] args = [Path.Combine(ServerBinary.Root, "tests/Gache.Outside/Queues/arq/jobs.py"), $"{follower.Port}"];
-        await using var jobs = new ChildProcess("arq", python, args, ServerBinary.Root);
 
-        Assert.Equal(0, await jobs.ExitAsync(TimeSpan.FromMinutes(3)));
-        Assert.Equal("{'paid': 400} runs: 400", jobs.Output.Lines[^1]);
+        await Task.WhenAll(RunAsync(await shard.AddApplicationAsync("shop")), RunAsync("root"));
+
+        async Task RunAsync(string password)
+        {
+            await using var jobs = new ChildProcess("arq", python, [.. args, password], ServerBinary.Root);
+            Assert.Equal(0, await jobs.ExitAsync(TimeSpan.FromMinutes(3)));
+            Assert.Equal("{'paid': 400} runs: 400", jobs.Output.Lines[^1]);
+        }
     }
 
     private static void AssertNoneLost(QueueResult[] results)

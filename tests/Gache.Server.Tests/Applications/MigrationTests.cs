@@ -193,15 +193,33 @@ public sealed class MigrationTests
         await cluster.TypeAsync("app add shop --memory 10MiB");
         using var redis = new ScriptedRedis
         {
-            Status = static () => "maxmemory:100 maxmemory_policy:allkeys-lfu cmdstat_get:calls=5, cmdstat_config|resetstat:calls=2,",
+            Status = static () => "maxmemory:100 maxmemory_policy:allkeys-lfu cmdstat_get:calls=5, cmdstat_acl|setuser:calls=2,",
             Replace = static line => line == "CONFIG GET notify-keyspace-events" ? ScriptedRedis.ArrayOf("+name", "+xE") : null,
         };
 
         string report = await cluster.TypeAsync($"import --from 127.0.0.1:{redis.Port} --app shop --dry-run");
 
-        Assert.Matches("lacks:\n  CONFIG RESETSTAT .calls: 2.\nThe application needs:\n  gache app set shop --memory 1MiB.*10 MiB", report);
+        Assert.Matches("lacks:\n  ACL SETUSER .calls: 2.\nThe application needs:\n  gache app set shop --memory 1MiB.*10 MiB", report);
         Assert.Matches("gache app set shop --evict allkeys-lru.*\n  CONFIG SET notify-keyspace-events xE, sent with the app", report);
         Assert.DoesNotContain("--max-memory", report, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_users_of_a_server_are_named_and_become_users_of_the_application()
+    {
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        using RespClient shop = await cluster.LogInAsync(0, await cluster.AddAsync("shop")), root = await cluster.LogInAsync(0, "root");
+        Assert.Equal(("OK", "OK"), (await shop.AskLineAsync("SET a own"), await root.AskLineAsync("SET a foreign")));
+        string[] users = ["+user default on nopass ~* &* +@all", "+user dev on >pw ~* +@read"];
+        using var redis = new ScriptedRedis { Replace = line => line == "ACL LIST" ? ScriptedRedis.ArrayOf(users) : null };
+        string import = $"import --from 127.0.0.1:{redis.Port} --app shop";
+
+        Assert.Contains("gache import --users --app shop", await cluster.TypeAsync($"{import} --dry-run"), StringComparison.Ordinal);
+        Assert.Matches("default.*password takes its place", await cluster.TypeAsync($"{import} --users"));
+
+        await cluster.TypeAsync($"{import} --users --verify");
+        Assert.Equal(("OK", "\"own\""), (await root.AskLineAsync("AUTH dev pw"), await root.AskLineAsync("GET a")));
+        Assert.StartsWith("-NOPERM", await root.AskLineAsync("SET a new"), StringComparison.Ordinal);
     }
 
     [Fact]

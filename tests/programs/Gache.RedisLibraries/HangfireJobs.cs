@@ -18,10 +18,11 @@ internal static class HangfireJobs
         string addresses = Environment.GetEnvironmentVariable("ADDRESSES")!;
         string password = Environment.GetEnvironmentVariable("PASSWORD") ?? "";
         string sentinel = addresses.Contains(',') ? ",serviceName=queues,connectTimeout=1000,syncTimeout=1000" : "";
+        string timeout = Environment.GetEnvironmentVariable("TIMEOUT") is { } seconds ? $",syncTimeout={seconds}000" : "";
         GlobalConfiguration.Configuration
             .SetDataCompatibilityLevel(CompatibilityLevel.Version_180)
             .UseColouredConsoleLogProvider(LogLevel.Error)
-            .UseRedisStorage($"{addresses},password={password}{sentinel}");
+            .UseRedisStorage($"{addresses},password={password}{sentinel}{timeout}");
         using var workers = new BackgroundJobServer(new BackgroundJobServerOptions { SchedulePollingInterval = TimeSpan.FromSeconds(1) });
         Produce(retries: password.Length > 0 ? 3 : 0); // only the trial with a password takes the client's own node away
         Thread.Sleep(Timeout.Infinite);

@@ -1,4 +1,4 @@
-"""Enqueues jobs of arq while several workers race for them, and prints how each job ended. The argument is the server's port."""
+"""Enqueues jobs of arq while several workers race for them, and prints how each job ended. The arguments are a port and a password."""
 import asyncio
 import collections
 import multiprocessing
@@ -9,7 +9,7 @@ from arq.connections import RedisSettings
 from arq.worker import Worker
 
 JOBS, WORKERS = 400, 4
-settings = RedisSettings(host='127.0.0.1', port=int(sys.argv[1]), conn_timeout=30)
+settings = RedisSettings(host='127.0.0.1', port=int(sys.argv[1]), password=sys.argv[2], conn_timeout=30)
 
 
 async def charge(context, number):

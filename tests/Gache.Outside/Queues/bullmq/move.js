@@ -1,11 +1,11 @@
-// An application that moves to another server: node move.js PORT old|new. It notes its jobs as jobs.js does.
+// An application that moves to another server: node move.js PORT old|new [PASSWORD]. It notes its jobs as jobs.js does.
 const { existsSync, openSync, writeSync } = require('fs')
 const { setTimeout } = require('timers/promises')
 const { Queue, Worker } = require('bullmq')
 
 const journal = openSync('journal', 'a')
 const note = (event, number) => writeSync(journal, `${event} ${number} ${Date.now()}\n`)
-const connection = { host: '127.0.0.1', port: Number(process.argv[2]) }
+const connection = { host: '127.0.0.1', port: Number(process.argv[2]), password: process.argv[4] }
 const queue = new Queue('move', { connection, defaultJobOptions: { attempts: 2, backoff: 200 } })
 const worker = new Worker('move', async ({ data: { number }, attemptsMade }) => {
   if (number % 10 === 3 && attemptsMade === 0) throw new Error('the first attempt fails')

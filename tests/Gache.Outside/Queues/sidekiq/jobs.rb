@@ -13,7 +13,7 @@ end
 def redis_options
   addresses = ENV.fetch("ADDRESSES").split(",")
   login = ENV.fetch("PASSWORD").empty? ? {} : {password: ENV.fetch("PASSWORD")}
-  return {url: "redis://#{addresses[0]}", **login} if addresses.size == 1
+  return {url: "redis://#{addresses[0]}", network_timeout: ENV.fetch("TIMEOUT", 5).to_i, **login} if addresses.size == 1
 
   sentinels = addresses.map { |address| address.split(":") }.map { |host, port| {host: host, port: port.to_i, **login} }
   {url: "redis://queues", sentinels: sentinels, role: :master, network_timeout: 1, **login}
