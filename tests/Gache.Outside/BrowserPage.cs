@@ -1,71 +1,77 @@
-using System.Globalization;
-using System.Net.WebSockets;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Deque.AxeCore.Commons;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside;
 
-/// <summary>A page in Debian's Chromium, driven over the browser's DevTools protocol, so that no driver is needed.</summary>
+/// <summary>A tab in the browser that <see cref="BrowserSetup"/> chooses.</summary>
 internal sealed class BrowserPage : IAsyncDisposable
 {
-    private const string Listening = "DevTools listening on ws://";
-
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(60);
 
-    private readonly ChildProcess browser;
-    private readonly ClientWebSocket socket = new();
-    private readonly Dictionary<int, TaskCompletionSource<JsonElement>> calls = [];
-    private readonly Lock gate = new();
-    private int lastCall;
+    private readonly Browser browser;
+    private readonly BrowserRoutes routes;
+    private readonly string context;
+    private readonly bool isFirstTab;
     private int loads;
 
-    private BrowserPage(ChildProcess browser) => this.browser = browser;
+    private BrowserPage(Browser browser, BrowserRoutes routes, JsonElement tab, bool isFirstTab)
+    {
+        (this.browser, this.routes, this.isFirstTab) = (browser, routes, isFirstTab);
+        context = tab.GetProperty("context").GetString()!;
+        browser.Received += Take;
+    }
 
     /// <summary>What scripts threw, and what the browser refused because of the page's policy.</summary>
     public List<string> Faults { get; } = [];
 
-    /// <summary>Opens an empty page.</summary>
+    /// <summary>Returns what the reader types into a dialog with this message. If it is null, a dialog is a fault.</summary>
+    public Func<string, string>? AnswerDialog { get; set; }
+
+    /// <summary>Starts a browser with an empty page.</summary>
     /// <param name="folder">The folder of the browser's profile.</param>
     /// <param name="language">The language that the browser's user reads.</param>
     public static async Task<BrowserPage> OpenAsync(string folder, string language = "en-US")
     {
-        // Root cannot use Chromium's sandbox. The page is the test's own, so it is safe without one.
-        var page = new BrowserPage(new ChildProcess("chromium", "/usr/bin/chromium",
-            ["--headless", "--no-sandbox", "--disable-gpu", "--remote-debugging-port=0", $"--user-data-dir={folder}", $"--accept-lang={language}", "about:blank"], Path.GetTempPath()));
+        Browser browser = await Browser.StartAsync(folder, language);
         try
         {
-            string address = await Wait.ForAsync("the browser can be driven", () => Task.FromResult(page.browser.Errors.Lines.FirstOrDefault(line => line.StartsWith(Listening, StringComparison.Ordinal))), LongWait);
-            using var client = new Client();
-            string url = await Wait.ForAsync("the browser has a page", async () =>
+            string[] events = ["log.entryAdded", "browsingContext.load", "browsingContext.userPromptOpened"];
+            await browser.CallAsync("session.subscribe", new { events });
+            await browser.CallAsync("script.addPreloadScript", new
             {
-                Answer targets = await client.SendAsync(HttpMethod.Get, $"http://{address[Listening.Length..].Split('/')[0]}/json/list");
-                return targets.Text.Length == 0 ? null : targets.Json.EnumerateArray().Where(target => target.GetProperty("type").GetString() == "page").Select(target => target.GetProperty("webSocketDebuggerUrl").GetString()).FirstOrDefault();
-            }, LongWait);
-            await page.socket.ConnectAsync(new Uri(url), TestContext.Current.CancellationToken);
-            _ = page.ReceiveAsync();
-            foreach (string domain in (string[])["Page", "Runtime", "Log"]) await page.CallAsync($"{domain}.enable");
-            return page;
+                functionDeclaration = """
+                    () => addEventListener('securitypolicyviolation', refusal =>
+                      reportError(new Error(`${refusal.effectiveDirective} has refused ${refusal.blockedURI}`)))
+                    """,
+            });
+            JsonElement tabs = await browser.CallAsync("browsingContext.getTree", new { });
+            return new BrowserPage(browser, new BrowserRoutes(folder), tabs.GetProperty("contexts")[0], isFirstTab: true);
         }
         catch
         {
-            await page.DisposeAsync();
+            await browser.DisposeAsync();
             throw;
         }
     }
 
-    /// <summary>Sends a command of the DevTools protocol.</summary>
-    public async Task<JsonElement> CallAsync(string method, object? parameters = null)
-    {
-        var answer = new TaskCompletionSource<JsonElement>(TaskCreationOptions.RunContinuationsAsynchronously);
-        int id;
-        lock (gate) calls.Add(id = ++lastCall, answer);
-        await socket.SendAsync(JsonSerializer.SerializeToUtf8Bytes(new { id, method, @params = parameters ?? new { } }), WebSocketMessageType.Text, true, TestContext.Current.CancellationToken);
-        return await answer.Task.WaitAsync(LongWait, TestContext.Current.CancellationToken);
-    }
+    /// <summary>Opens an empty tab of the same browser, in a window of its own, so that this one stays visible.</summary>
+    public async Task<BrowserPage> OpenTabAsync() =>
+        new(browser, routes, await browser.CallAsync("browsingContext.create", new { type = "window" }), isFirstTab: false);
 
-    /// <summary>Loads an address.</summary>
-    public async Task GoToAsync(string url) => await CallAsync("Page.navigate", new { url });
+    /// <summary>Runs a script in each page that this tab loads from now on, before the page's own scripts.</summary>
+    public Task BeforeEachPageAsync(string script) =>
+        browser.CallAsync("script.addPreloadScript", new { functionDeclaration = $"() => {{ {script} }}", contexts = (string[])[context] });
+
+    /// <summary>Loads an address of a node. Behind HAProxy, the page and each of its requests go to any node of that cluster.</summary>
+    /// <param name="url">The address.</param>
+    /// <param name="staysAtNode">True if the test is about this very node. HAProxy then knows no other.</param>
+    public async Task GoToAsync(string url, bool staysAtNode = false) =>
+        await browser.CallAsync("browsingContext.navigate", new { context, url = await routes.ToAsync(url, staysAtNode), wait = "complete" });
+
+    /// <summary>Loads the page again, and waits for it.</summary>
+    public Task ReloadAsync() => browser.CallAsync("browsingContext.reload", new { context, wait = "complete" });
 
     /// <summary>Does something that reloads the page, and waits for the new page. The old one drops calls when it goes.</summary>
     public async Task ReloadByAsync(Func<Task> action)
@@ -78,9 +84,11 @@ internal sealed class BrowserPage : IAsyncDisposable
     /// <summary>Runs an expression in the page, and returns its value. It waits for promises.</summary>
     public async Task<JsonElement> RunAsync(string expression)
     {
-        JsonElement answer = await CallAsync("Runtime.evaluate", new { expression, awaitPromise = true, returnByValue = true, userGesture = true });
-        if (answer.TryGetProperty("exceptionDetails", out JsonElement thrown)) throw new InvalidOperationException($"{expression}: {thrown}");
-        return answer.GetProperty("result").TryGetProperty("value", out JsonElement value) ? value : default;
+        JsonElement answer = await browser.CallAsync(
+            "script.evaluate", new { expression, target = new { context }, awaitPromise = true, userActivation = true });
+        if (answer.TryGetProperty("exceptionDetails", out JsonElement thrown))
+            throw new InvalidOperationException($"{expression}: {thrown}");
+        return JsonSerializer.SerializeToElement(ValueOf(answer.GetProperty("result")));
     }
 
     /// <summary>Returns what a reader sees in an element; an empty text if it is not there.</summary>
@@ -105,7 +113,7 @@ internal sealed class BrowserPage : IAsyncDisposable
         (await RunAsync($"(() => {{ const one = document.querySelector({JsonSerializer.Serialize(selector)}); one?.click(); return !!one; }})()")).GetBoolean(), LongWait);
 
     /// <summary>Types a text where the focus is, as a person does.</summary>
-    public async Task TypeAsync(string text) => await CallAsync("Input.insertText", new { text });
+    public Task TypeAsync(string text) => RunAsync($"document.execCommand('insertText', false, {JsonSerializer.Serialize(text)})");
 
     /// <summary>Replaces the text of a field.</summary>
     public async Task FillAsync(string selector, string text)
@@ -133,19 +141,25 @@ internal sealed class BrowserPage : IAsyncDisposable
     }
 
     /// <summary>Presses a key.</summary>
-    public async Task PressAsync(string key, bool withControl = false)
+    public Task PressAsync(string key, bool withControl = false)
     {
-        int code = key switch { "Enter" => 13, "Tab" => 9, "ArrowDown" => 40, _ => 0 };
-        (string text, int modifiers) = (key == "Enter" ? "\r" : "", withControl ? 2 : 0);
-        await CallAsync("Input.dispatchKeyEvent", new { type = "keyDown", key, windowsVirtualKeyCode = code, text, modifiers });
-        await CallAsync("Input.dispatchKeyEvent", new { type = "keyUp", key, windowsVirtualKeyCode = code });
+        string code = key switch // as WebDriver numbers them
+        {
+            "Backspace" => "\ue003", "Tab" => "\ue004", "Enter" => "\ue006", "Escape" => "\ue00c",
+            "ArrowUp" => "\ue013", "ArrowDown" => "\ue015", _ => key,
+        };
+        string[] keys = withControl ? ["\ue009", code] : [code];
+        object[] actions =
+            [.. keys.Select(value => new { type = "keyDown", value }), .. keys.Reverse().Select(value => new { type = "keyUp", value })];
+        object keyboard = new { type = "key", id = "keyboard", actions };
+        return browser.CallAsync("input.performActions", new { context, actions = (object[])[keyboard] });
     }
 
-    /// <summary>Chooses the colours and the size of the screen.</summary>
+    /// <summary>Chooses the size of the screen, and the colours of the loaded page.</summary>
     public async Task LookAsync(string scheme, int width, int height = 900)
     {
-        await CallAsync("Emulation.setEmulatedMedia", new { features = new[] { new { name = "prefers-color-scheme", value = scheme } } });
-        await CallAsync("Emulation.setDeviceMetricsOverride", new { width, height, deviceScaleFactor = 1, mobile = false });
+        await browser.CallAsync("browsingContext.setViewport", new { context, viewport = new { width, height } });
+        await RunAsync($"document.documentElement.style.colorScheme = '{scheme}'");
     }
 
     /// <summary>Returns what axe finds that keeps people with disabilities from using the page.</summary>
@@ -159,49 +173,38 @@ internal sealed class BrowserPage : IAsyncDisposable
         return found.Deserialize<string[]>()!;
     }
 
+    /// <summary>Closes the tab. The first tab ends the browser.</summary>
     public async ValueTask DisposeAsync()
     {
-        socket.Dispose();
-        await browser.DisposeAsync();
-    }
-
-    private async Task ReceiveAsync()
-    {
-        var message = new MemoryStream();
-        byte[] buffer = new byte[64 * 1024];
-        try
+        if (!isFirstTab)
         {
-            while (true)
-            {
-                ValueWebSocketReceiveResult part = await socket.ReceiveAsync(buffer.AsMemory(), CancellationToken.None);
-                message.Write(buffer, 0, part.Count);
-                if (!part.EndOfMessage) continue;
-                Take(JsonElement.Parse(message.ToArray()));
-                message.SetLength(0);
-            }
-        }
-        catch (Exception closed) when (closed is WebSocketException or ObjectDisposedException or OperationCanceledException)
-        {
-            lock (gate) foreach (TaskCompletionSource<JsonElement> call in calls.Values) call.TrySetException(new InvalidOperationException("the browser has gone", closed));
-        }
-    }
-
-    private void Take(JsonElement message)
-    {
-        if (message.TryGetProperty("id", out JsonElement id))
-        {
-            TaskCompletionSource<JsonElement>? call;
-            lock (gate) calls.Remove(id.GetInt32(), out call);
-            if (message.TryGetProperty("error", out JsonElement error)) call?.TrySetException(new InvalidOperationException(error.ToString()));
-            else call?.TrySetResult(message.GetProperty("result"));
+            await browser.CallAsync("browsingContext.close", new { context });
             return;
         }
 
-        string method = message.GetProperty("method").GetString()!;
-        JsonElement told = message.GetProperty("params");
-        if (method == "Page.loadEventFired") Interlocked.Increment(ref loads);
-        if (method == "Runtime.exceptionThrown") Faults.Add(told.ToString());
-        if (method == "Log.entryAdded" && told.GetProperty("entry") is var entry && entry.GetProperty("source").GetString() is "security" or "javascript") Faults.Add(entry.ToString());
-        if (method == "Page.javascriptDialogOpening") Faults.Add(string.Create(CultureInfo.InvariantCulture, $"a dialog opened: {told}"));
+        await browser.DisposeAsync();
+        await routes.DisposeAsync();
+    }
+
+    /// <summary>Converts a value of the protocol to JSON. Elements, functions and <c>undefined</c> become null.</summary>
+    private static JsonNode? ValueOf(JsonElement remote) => !remote.TryGetProperty("value", out JsonElement value) ? null
+        : remote.GetProperty("type").GetString() switch
+        {
+            "string" or "number" or "boolean" => JsonValue.Create(value),
+            "array" => new JsonArray([.. value.EnumerateArray().Select(ValueOf)]),
+            "object" => new JsonObject(value.EnumerateArray().Select(pair => KeyValuePair.Create(pair[0].GetString()!, ValueOf(pair[1])))),
+            _ => null,
+        };
+
+    private void Take(string name, JsonElement told)
+    {
+        JsonElement source = name == "log.entryAdded" ? told.GetProperty("source") : told;
+        if (!source.TryGetProperty("context", out JsonElement tab) || tab.GetString() != context) return;
+        if (name == "browsingContext.load") Interlocked.Increment(ref loads);
+        if (name == "log.entryAdded" && told.GetProperty("type").GetString() == "javascript") Faults.Add(told.ToString());
+        if (name != "browsingContext.userPromptOpened") return;
+        string? userText = AnswerDialog?.Invoke(told.GetProperty("message").GetString()!);
+        if (userText is null) Faults.Add($"a dialog opened: {told}");
+        else _ = browser.CallAsync("browsingContext.handleUserPrompt", new { context, accept = true, userText });
     }
 }

@@ -140,7 +140,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
 
         await Page.RunAsync("type.value = 'hash'; type.dispatchEvent(new Event('change'))");
         await CountsAsync(1);
-        await Page.ReloadByAsync(() => Page.CallAsync("Page.reload"));
+        await Page.ReloadAsync();
         await CountsAsync(1);
         await AskAsync("HSET shop:cart:8 f v", "SET shop:[a*]:7 text", "HSET shop:cart:7 f v");
         await Page.ShowsAsync("#list", "cart:7");

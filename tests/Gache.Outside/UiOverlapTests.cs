@@ -94,7 +94,7 @@ public sealed class UiOverlapTests
     private static async Task<BrowserPage> OpenAsync(Shard shard, string script)
     {
         BrowserPage page = await BrowserPage.OpenAsync(shard.Folder["browser"]);
-        await page.CallAsync("Page.addScriptToEvaluateOnNewDocument", new { source = $"{{ const plain = fetch; {script} }}" });
+        await page.BeforeEachPageAsync($"const plain = fetch; {script}");
         await page.GoToAsync($"{shard.First.Url}/ui");
         return page;
     }

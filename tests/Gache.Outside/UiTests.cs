@@ -494,7 +494,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.RunAsync("history.back()");
         await page.ShowsAsync("#value pre", "shown");
 
-        await page.ReloadByAsync(() => page.CallAsync("Page.reload"));
+        await page.ReloadAsync();
         await page.ShowsAsync("#value pre", "shown"); // without asking again
         await ToolAsync("access", "revoke", "ann", "--at", node.Api, "--as", "cluster.key");
         await page.ShowsAsync("#token", "This password or token is not valid.");
