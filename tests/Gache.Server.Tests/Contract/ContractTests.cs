@@ -258,7 +258,7 @@ public sealed partial class ContractTests
         Assert.DoesNotContain("https://", answer.Text, StringComparison.Ordinal);
         Assert.All(Operations.All, operation => Assert.Contains($"<code>{operation.Path}</code>", answer.Text, StringComparison.Ordinal));
         Assert.All(ProblemTable.All, problem => Assert.Contains($"<code>{problem.Code}</code>", answer.Text, StringComparison.Ordinal));
-        Assert.Contains("curl -L -d &#x27;some value&#x27; node1.test:8001/key/greeting", answer.Text, StringComparison.Ordinal);
+        Assert.Contains("curl -L -d &#x27;some value&#x27; node1.test:8001/key/example:greeting", answer.Text, StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -274,7 +274,7 @@ public sealed partial class ContractTests
         string hash = Convert.ToBase64String(System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(inline)));
         Assert.Contains($"script-src 'self' 'sha256-{hash}';", page["Content-Security-Policy"], StringComparison.Ordinal);
 
-        Assert.Matches("^if\\(window\\.Scalar\\){.*hidden=true;.*}$", inline); // if the script does not load, the static page stays visible
+        Assert.Matches(@"^if \(window\.Scalar\) {.*\n(  .*\n|\n)+}$", inline); // if the script does not load, the static page stays visible
 
         RawAnswer plain = await node.AskAsync("GET", ScalarScript.Path);
         Assert.Equal("no-store", plain["Cache-Control"]);

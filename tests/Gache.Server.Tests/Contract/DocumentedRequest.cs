@@ -116,7 +116,7 @@ internal sealed record DocumentedRequest(string What, string Method, string Path
     private static string[] ValuesOf(JsonElement parameter, IReadOnlyDictionary<string, string> given)
     {
         if (given.TryGetValue(NameOf(parameter), out string? value)) return [value];
-        JsonElement example = parameter.GetProperty("example");
+        if (!parameter.TryGetProperty("x-valid", out JsonElement example)) example = parameter.GetProperty("example"); // as in 0.8.0
         string first = example.ValueKind == JsonValueKind.String ? example.GetString()! : example.GetRawText();
         JsonElement schema = parameter.GetProperty("schema");
         string[] others = schema.TryGetProperty("enum", out JsonElement choices) ? [.. choices.EnumerateArray().Select(choice => choice.GetString()!)]

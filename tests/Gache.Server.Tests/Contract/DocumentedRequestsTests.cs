@@ -98,7 +98,7 @@ public sealed class DocumentedRequestsTests
                 || path == OneApplication;
             foreach (DocumentedRequest request in RequestsOf(node, path, method, operation))
             {
-                await node.AskAsync("POST", "/key/greeting", body: "5"); // an earlier request may have changed it
+                await node.AskAsync("POST", "/key/example:greeting", body: "5"); // an earlier request may have changed it
                 if (path.StartsWith("/access", StringComparison.Ordinal) || (method, path) is ("PUT", OneApplication))
                     await SecuredNode.StoreAsync(node, Users);
                 RawAnswer answer = await AskAsync(node, request);
@@ -310,14 +310,14 @@ public sealed class DocumentedRequestsTests
             Leader = new LeaderTimes([new LedTime(then, then)]), Clock = then, Recovers = new RecoveryClaim(shard, 1, 1, true),
         };
         node.Shard.LooksAtKeys = true;
-        node.Shard.Fill(["user:1", "user:2", "tmp:1"]);
+        node.Shard.Fill(["example:1", "example:2", "tmp:1"]);
         foreach (string line in (string[])["HSET hash f v", "RPUSH list a b", "SADD set a", "ZADD zset 1 a", "XADD stream * f v"])
             await Collections.RunAsync(node.Shard, line);
 
         node.Shard.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
-        await Collections.RunAsync(node.Shard, "JSON.SET shop $ {}");
+        await Collections.RunAsync(node.Shard, "JSON.SET example:shop $ {}");
 
-        await node.AskAsync("POST", "/key/%FF?ttl=30m", body: "v"); // an example of a batch reads it
+        await node.AskAsync("POST", "/key/example:%FF?ttl=30m", body: "v"); // an example of a batch reads it
         return node;
     }
 }

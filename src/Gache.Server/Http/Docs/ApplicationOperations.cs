@@ -15,7 +15,7 @@ internal static class ApplicationOperations
     private static readonly string Json = Headers.Json.ToString();
     private static readonly Parameter Name = new("name", Place.Path, "string", "the application's name")
     {
-        IsRequired = true, Example = "billing",
+        IsRequired = true, Example = "billing", Offered = "",
     };
 
     private static readonly Field[] Options =

@@ -168,9 +168,17 @@ internal sealed class OpenApiPage(ApiSettings settings)
             json.WriteString("description", parameter.Words);
             json.WritePropertyName("schema");
             WriteSchema(json, parameter with { Words = "" });
-            if (parameter.Example.Length > 0)
+
+            // Scalar and similar tools send all examples together. So only the parameters of the offered request have one.
+            if ((parameter.Offered ?? (parameter.IsRequired ? parameter.Example : null)) is { } offered)
             {
                 json.WritePropertyName("example");
+                WriteValue(json, parameter.Type, offered);
+            }
+
+            if (parameter.Example.Length > 0)
+            {
+                json.WritePropertyName("x-valid"); // a value that is valid without the other optional parameters
                 WriteValue(json, parameter.Type, parameter.Example);
             }
 

@@ -43,8 +43,10 @@ internal static class Operations
         $"the key: 1 to {StoreLimits.MaxKeyBytes} bytes, percent-decoded once. It can contain '/', '//' and '%2F'. "
         + "It cannot contain byte 0, or the path segments '.' and '..'")
     {
-        IsRequired = true, Example = "greeting",
+        IsRequired = true, Example = "example:greeting",
     };
+
+    private static readonly Parameter DocumentKey = Key with { Example = "example:shop" };
 
     private static readonly Parameter IdempotencyKey = new(Headers.IdempotencyKey, Place.Header, "string",
         $"a unique id of this write, 1 to {IdempotencyKeyHeader.MaxLength} printable characters. "
@@ -207,10 +209,14 @@ internal static class Operations
     private static readonly Parameter UserName = new("name", Place.Path, "string",
         "the user's name: 1 to 256 characters without spaces. The special user 'anyone' stands for all clients that do not log in")
     {
-        IsRequired = true, Example = "shop",
+        IsRequired = true, Example = "shop", Offered = "",
     };
 
-    private static readonly Parameter TokenId = new("id", Place.Path, "string", "the id of the token") { IsRequired = true, Example = "3f9ac1d2" };
+    private static readonly Parameter TokenId = new("id", Place.Path, "string", "the id of the token")
+    {
+        IsRequired = true, Example = "3f9ac1d2", Offered = "",
+    };
+
     private static readonly (string, string) AccessRevision = (Headers.Revision,
         "the revision of the user list. The change takes effect on a node when the node reaches this revision");
     private static readonly Field TokenEnds = new("ends", "string", "when the token expires, if it does");
@@ -262,6 +268,26 @@ internal static class Operations
     /// <summary>All requests, in the order of the documents.</summary>
     public static IReadOnlyList<ApiOperation> All { get; } =
     [
+        new("POST", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Set a key, increment a counter, or set a TTL")
+        {
+            Words = "The request body is the new value, and can be empty. To increment a counter, use ?add= without a body. "
+                + "The response then contains the sum. To change only the TTL, use ?touch= without a body. "
+                + "With ?touch=, value=true also returns the key's value.",
+            Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
+            Body = new Content("*/*", $"{ValueWords}. With ?add= or ?touch=, send no body")
+            {
+                IsRequired = false, Examples = ["some value"],
+            },
+            Answers =
+            [
+                new(200, "a majority of the voters has the write on disk. With ?add=, the response body is the sum",
+                    new Content(Bytes, "the sum with ?add=, or the key's value with ?touch= and value=true; otherwise empty"),
+                    Tag, Revision),
+                Elsewhere,
+            ],
+            Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection, AnswerTooLarge],
+            Curl = "-L -d 'some value' ADDRESS/key/example:greeting",
+        },
         new("GET", "/key/{key}", Rights.Read, Apps.Yes, Keys, "Read a key")
         {
             Parameters =
@@ -281,7 +307,7 @@ internal static class Operations
                 new(304, "the key's revision matches If-None-Match", null, Tag, Revision), Elsewhere,
             ],
             Problems = OfReads,
-            Curl = "-L -i ADDRESS/key/greeting",
+            Curl = "-L -i ADDRESS/key/example:greeting",
         },
         new("HEAD", "/key/{key}", Rights.Read, Apps.Yes, Keys, "Read a key's headers, without its value")
         {
@@ -292,45 +318,30 @@ internal static class Operations
                 new(304, "the key's revision matches If-None-Match", null, Tag, Revision), Elsewhere with { Body = null },
             ],
             Problems = OfReads,
-            Curl = "-L -I ADDRESS/key/greeting",
-        },
-        new("POST", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Set a key, increment a counter, or set a TTL")
-        {
-            Words = "The request body is the new value, and can be empty. To increment a counter, use ?add= without a body. "
-                + "The response then contains the sum. To change only the TTL, use ?touch= without a body. "
-                + "With ?touch=, value=true also returns the key's value.",
-            Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
-            Body = new Content("*/*", $"{ValueWords}. With ?add= or ?touch=, send no body")
-            {
-                IsRequired = false, Examples = ["some value"],
-            },
-            Answers =
-            [
-                new(200, "a majority of the voters has the write on disk. With ?add=, the response body is the sum",
-                    new Content(Bytes, "the sum with ?add=, or the key's value with ?touch= and value=true; otherwise empty"),
-                    Tag, Revision),
-                Elsewhere,
-            ],
-            Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection, AnswerTooLarge],
-            Curl = "-L -d 'some value' ADDRESS/key/greeting",
+            Curl = "-L -I ADDRESS/key/example:greeting",
         },
         new("PUT", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Create or replace a key")
         {
-            Parameters = [Key, .. QueryParameters.OfKey("PUT"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
-            Body = new Content("*/*", ValueWords) { IsRequired = false, Examples = ["some value"] },
+            Parameters =
+            [
+                DocumentKey, // the offered request creates the document that the one of PATCH changes
+                .. QueryParameters.OfKey("PUT").Select(one => one == QueryParameters.Type ? one with { Offered = one.Example } : one),
+                QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey,
+            ],
+            Body = new Content("*/*", ValueWords) { IsRequired = false, Examples = ["""{"limits":{"cart":20}}""", "some value"] },
             Answers =
             [
                 new(200, "an existing value was replaced", null, Tag, Revision), new(201, "the key was created", null, Tag, Revision),
                 Elsewhere,
             ],
             Problems = OfPuts,
-            Curl = "-L -X PUT -H 'If-None-Match: *' -d me 'ADDRESS/key/lock?ttl=30s&wait=1m'",
+            Curl = "-L -X PUT -H 'If-None-Match: *' -d me 'ADDRESS/key/example:lock?ttl=30s&wait=1m'",
         },
         new("PATCH", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Change a part of a JSON document")
         {
             Words = "The key keeps its TTL. To create a document, use POST or PUT with ?type=json. "
                 + "These writes take no Idempotency-Key. Their response has no revision if the key has changed again meanwhile.",
-            Parameters = [Key, QueryParameters.IfMatch, QueryParameters.IfNoneMatch],
+            Parameters = [DocumentKey, QueryParameters.IfMatch, QueryParameters.IfNoneMatch],
             Body = new Content("application/merge-patch+json", "a merge patch (RFC 7396): null removes a member")
             {
                 Examples = ["""{"limits":{"cart":50}}"""],
@@ -341,7 +352,7 @@ internal static class Operations
                 .. OfPuts.Except([IdempotencyKeyMalformed, IdempotencyKeyReused, IdempotencyFull, TtlMalformed]),
                 KeyNotFound, NotADocument, PatchUnsupported,
             ],
-            Curl = """-X PATCH -d '{"limits":{"cart":50}}' ADDRESS/key/shop""",
+            Curl = """-X PATCH -d '{"limits":{"cart":50}}' ADDRESS/key/example:shop""",
         },
         new("DELETE", "/key/{key}", Rights.Write, Apps.Yes, Keys, "Remove a key")
         {
@@ -349,7 +360,7 @@ internal static class Operations
             Parameters = [Key, .. QueryParameters.OfKey("DELETE"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
             Answers = [new(204, "the key was deleted, or did not exist", null, Revision), Elsewhere],
             Problems = OfWrites,
-            Curl = "-L -X DELETE ADDRESS/key/greeting",
+            Curl = "-L -X DELETE ADDRESS/key/example:greeting",
         },
         new("GET", "/watch", Rights.Read, Apps.Yes, Keys, "Watch one key, or all keys with a prefix")
         {
@@ -368,7 +379,7 @@ internal static class Operations
                 WatchCompacted, HistoryUnreachable, KeyEmpty, KeyTooLong, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, NotServing, NoLeader, NoQuorum, ShuttingDown,
                 QueueTimeout, Overloaded,
             ],
-            Curl = "-LN 'ADDRESS/watch?prefix=user:'",
+            Curl = "-LN 'ADDRESS/watch?prefix=example:'",
         },
         .. Read("/keys", Rights.Read, Apps.Yes, Keys, "List keys, page by page",
             QueryParameters.OfScan,
@@ -396,7 +407,7 @@ internal static class Operations
                         "a watch position, returned on the first page. "
                         + "Pass it to /watch as from= to receive every change since the listing began"))), Elsewhere,
             ],
-            [.. OfPages, MemberTooOld], "'ADDRESS/keys?prefix=user:&limit=10&values=true'"),
+            [.. OfPages, MemberTooOld], "'ADDRESS/keys?prefix=example:&limit=10&values=true'"),
         new("DELETE", "/keys", Rights.Write, Apps.Yes, Keys, "Remove the keys that begin with a prefix")
         {
             Words = "The keys are deleted in batches, so the request is not atomic. "
@@ -412,7 +423,7 @@ internal static class Operations
                     Error with { Words = "the error that stopped the deletion" })), Elsewhere,
             ],
             Problems = [.. OfPages, PrefixRequired, HeaderUnsupported, Superseded, ProblemTable.Timeout, LeadershipLost],
-            Curl = "-X DELETE 'ADDRESS/keys?prefix=tmp:&dry-run=true'",
+            Curl = "-X DELETE 'ADDRESS/keys?prefix=example:&dry-run=true'",
         },
         new("POST", "/batch", Rights.Read | Rights.Write, Apps.Yes, Keys, "Run a batch of independent commands")
         {
@@ -422,8 +433,11 @@ internal static class Operations
             {
                 Examples =
                 [
-                    """{"op":"set","key":"a","value":"1","ttl":"30s","if_none_match":"*","idempotency_key":"b-1"}""", """{"op":"add","key":"n","value":2,"min":0,"max":1000}""",
-                    """{"op":"get","key":{"base64":"/w=="}}""", """{"op":"delete","key":"a","if_match":[17]}""", """{"op":"touch","key":"a","ttl":"30m"}""",
+                    """{"op":"set","key":"example:a","value":"1"}""",
+                    """{"op":"set","key":"example:b","value":"1","ttl":"30s","if_none_match":"*","idempotency_key":"b-1"}""",
+                    """{"op":"add","key":"example:n","value":2,"min":0,"max":1000}""",
+                    """{"op":"get","key":{"base64":"ZXhhbXBsZTr/"}}""",
+                    """{"op":"delete","key":"example:a","if_match":[17]}""", """{"op":"touch","key":"example:a","ttl":"30m"}""",
                 ],
             },
             Answers =
@@ -434,7 +448,7 @@ internal static class Operations
                 Elsewhere,
             ],
             Problems = [ParameterUnknown, HeaderUnsupported, BodyMalformed, BodyIncomplete, BodyTooSlow, LengthRequired, BatchTooLarge, Overloaded, NotServing],
-            Curl = "-L -d '{\"op\":\"add\",\"key\":\"visits\",\"value\":1}' ADDRESS/batch",
+            Curl = "-L -d '{\"op\":\"add\",\"key\":\"example:visits\",\"value\":1}' ADDRESS/batch",
         },
         new("POST", "/txn", Rights.Read | Rights.Write, Apps.Yes, Keys, "Run a transaction: check conditions and change keys atomically")
         {
@@ -463,8 +477,14 @@ internal static class Operations
             {
                 Examples =
                 [
-                    """{"then":[{"op":"add","key":"{bank}ann","value":30,"min":0,"max":1000}]}""",
-                    """{"compare":[{"key":"{bank}bob","exists":false},{"key":"{bank}ann","revision":17}],"then":[{"op":"set","key":"{bank}bob","value":"0","ttl":"7d"},{"op":"touch","key":"{bank}ann","ttl":"7d"},{"op":"get","key":"{bank}ann"},{"op":"delete","key":"{bank}eve"}],"else":[{"op":"add","key":"{bank}bob","value":1,"min":0,"max":1000,"ttl":"7d"}]}""",
+                    """{"then":[{"op":"add","key":"example:{bank}ann","value":30,"min":0,"max":1000}]}""",
+                    """
+                    {"compare":[{"key":"example:{bank}bob","exists":false},{"key":"example:{bank}ann","revision":17}],
+                     "then":[{"op":"set","key":"example:{bank}bob","value":"0","ttl":"7d"},
+                             {"op":"touch","key":"example:{bank}ann","ttl":"7d"},
+                             {"op":"get","key":"example:{bank}ann"},{"op":"delete","key":"example:{bank}eve"}],
+                     "else":[{"op":"add","key":"example:{bank}bob","value":1,"min":0,"max":1000,"ttl":"7d"}]}
+                    """,
                 ],
             },
             Answers =
@@ -474,7 +494,7 @@ internal static class Operations
                     new("results", "array", "one result per operation") { IsRequired = true, Item = new("", "object", "a result") { Fields = Results } })), Elsewhere,
             ],
             Problems = OfTransactions,
-            Curl = "-L -d '{\"then\":[{\"op\":\"add\",\"key\":\"{bank}ann\",\"value\":30}]}' ADDRESS/txn",
+            Curl = "-L -d '{\"then\":[{\"op\":\"add\",\"key\":\"example:{bank}ann\",\"value\":30}]}' ADDRESS/txn",
         },
         .. Read("/cluster", Rights.Observe, Apps.No, Cluster, "List the shards with their slots, leaders and members",
             QueryParameters.OfCluster,
@@ -696,7 +716,7 @@ internal static class Operations
             [new(200, "the user", new Content(Json, "the user",
                 [new("name", "string", "the user's name, or 'anyone' if the client has not logged in") { IsRequired = true },
                     new("token", "string", "the id of the token"), TokenEnds, .. RightFields, .. RuleFields]))],
-            [ParameterUnknown], "-K ann.curl ADDRESS/access/me"),
+            [ParameterUnknown, PathUnknown], "-K ann.curl ADDRESS/access/me"),
         new("PUT", "/access/{name}", Rights.Admin, Apps.No, Access, "Create a user, or replace its permissions")
         {
             Words = "The user's tokens stay valid. Permissions that you leave out are revoked. "
@@ -706,6 +726,7 @@ internal static class Operations
             {
                 Examples =
                 [
+                    """{"read":["shop/"]}""",
                     """{"read":["shop/"],"write":["shop/",{"base64":"/w=="}],"observe":true,"operate":true,"admin":true}""",
                     """{"app":"blog","read":[""]}""",
                 ],

@@ -45,12 +45,15 @@ internal static class RedisOperations
         {
             Words = "The /redis endpoints use the format of Upstash's REST API. "
                 + "Each command needs the same permissions as in the Redis protocol.",
-            Body = new Content(Json, "the command name and its arguments") { Item = Argument, Examples = ["""["INCRBY","visits",2]"""] },
-            Curl = """-d '["ZADD","board",7,"ann"]' ADDRESS/redis""",
+            Body = new Content(Json, "the command name and its arguments")
+            {
+                Item = Argument, Examples = ["""["INCRBY","example:visits",2]"""],
+            },
+            Curl = """-d '["ZADD","example:board",7,"ann"]' ADDRESS/redis""",
         },
         OfMany(RedisPath.Pipeline, "Run Redis commands in order, without a transaction"),
         OfMany(RedisPath.Transaction, "Run Redis commands as one transaction"),
-        Of("GET", RedisPath.Spelled, "Run a read-only Redis command") with { Curl = "ADDRESS/redis/zrange/board/0/-1" },
+        Of("GET", RedisPath.Spelled, "Run a read-only Redis command") with { Curl = "ADDRESS/redis/zrange/example:board/0/-1" },
         Of("HEAD", RedisPath.Spelled, "Run a read-only Redis command, without the response body") with
         {
             Answers = [Replied with { Body = null }, Failed with { Body = null }],
@@ -60,7 +63,7 @@ internal static class RedisOperations
             Words = "The path segments are the command and its first arguments. The body is the next argument. "
                 + "The name and the value of each query parameter follow as further arguments.",
             Body = new Content("*/*", "one argument, which can be binary data") { IsRequired = false, Examples = ["hello"] },
-            Curl = "-d hello 'ADDRESS/redis/set/note?EX=60'",
+            Curl = "-d hello 'ADDRESS/redis/set/example:note?EX=60'",
         },
     ];
 
@@ -77,9 +80,9 @@ internal static class RedisOperations
         Body = new Content(Json, "the commands")
         {
             Item = new("", "array", "the command name and its arguments") { Item = Argument },
-            Examples = ["""[["SET","name","ann"],["INCR","name"]]"""],
+            Examples = ["""[["SET","example:name","ann"],["INCR","example:name"]]"""],
         },
         Answers = [new(200, "a result or an error for each command", new(Json, "the replies", Result, Error) { IsArray = true }), Failed],
-        Curl = $"""-d '[["INCR","visits"],["EXPIRE","visits",60]]' ADDRESS{path}""",
+        Curl = $"""-d '[["INCR","example:visits"],["EXPIRE","example:visits",60]]' ADDRESS{path}""",
     };
 }

@@ -12,6 +12,10 @@ internal sealed record Parameter(string Name, Place Place, string Type, string W
     /// <summary>A valid value; empty if only an earlier answer can give one.</summary>
     public string Example { get; init; } = "";
 
+    /// <summary>The value in the request that <c>/docs</c> offers; empty if the reader must type one.</summary>
+    /// <remarks>If it is null, that request leaves out an optional parameter, and has the example of a required one.</remarks>
+    public string? Offered { get; init; }
+
     /// <summary>Another parameter that this one needs, with a valid value; null if it needs none.</summary>
     public (Parameter Parameter, string Value)? Needs { get; init; }
 

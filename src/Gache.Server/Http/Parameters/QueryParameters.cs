@@ -30,6 +30,9 @@ internal static class QueryParameters
     /// <summary>A shard's id for examples.</summary>
     public const string ExampleShard = "5f1c0a9be2d84c6f9a37d10b64e2c805";
 
+    /// <summary>The prefix of all keys in examples, so that no example changes a key of the reader.</summary>
+    public const string ExamplePrefix = "example:";
+
     private const string Linearizable = "linearizable";
 
     public static readonly Parameter Level = new("level", Place.Query, "string",
@@ -106,7 +109,7 @@ internal static class QueryParameters
     public static readonly Parameter Prefix = new("prefix", Place.Query, "string",
         "the key prefix, percent-encoded. If the prefix contains a complete {tag}, only that tag's slot is searched")
     {
-        Example = "user:",
+        Example = ExamplePrefix, Offered = ExamplePrefix,
     };
 
     public static readonly Parameter RequiredPrefix = Prefix with { IsRequired = true };
@@ -174,16 +177,19 @@ internal static class QueryParameters
     public static readonly Parameter DryRun = new("dry-run", Place.Query, "boolean",
         "if true, counts the keys without deleting them")
     {
-        Example = True,
+        Example = True, Offered = True,
     };
 
     public static readonly Parameter WatchedKey = new("key", Place.Query, "string",
         "the key to watch. Set either 'key' or 'prefix'")
     {
-        Example = "greeting",
+        Example = ExamplePrefix + "greeting",
     };
 
-    public static readonly Parameter WatchedPrefix = new("prefix", Place.Query, "string", "the key prefix to watch; empty for all keys") { Example = "user:" };
+    public static readonly Parameter WatchedPrefix = new("prefix", Place.Query, "string", "the key prefix to watch; empty for all keys")
+    {
+        Example = ExamplePrefix, Offered = ExamplePrefix,
+    };
 
     public static readonly Parameter From = new("from", Place.Query, "string",
         "an event id. The watch resumes after that event")
@@ -222,7 +228,7 @@ internal static class QueryParameters
         "a log index. Any member that has applied the log up to this index can respond. "
         + "Without this parameter, only the leader responds")
     {
-        Minimum = 0, Maximum = ulong.MaxValue, Example = "1",
+        Minimum = 0, Maximum = ulong.MaxValue, Example = "1", Offered = "1", // without it, a follower redirects
     };
 
     public static readonly Parameter AsOfDate = new(
