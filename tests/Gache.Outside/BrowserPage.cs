@@ -67,8 +67,11 @@ internal sealed class BrowserPage : IAsyncDisposable
     /// <summary>Loads an address of a node. Behind HAProxy, the page and each of its requests go to any node of that cluster.</summary>
     /// <param name="url">The address.</param>
     /// <param name="staysAtNode">True if the test is about this very node. HAProxy then knows no other.</param>
-    public async Task GoToAsync(string url, bool staysAtNode = false) =>
-        await browser.CallAsync("browsingContext.navigate", new { context, url = await routes.ToAsync(url, staysAtNode), wait = "complete" });
+    public async Task GoToAsync(string url, bool staysAtNode = false)
+    {
+        url = await routes.ToAsync(url, staysAtNode);
+        await browser.CallAsync("browsingContext.navigate", new { context, url, wait = "complete" });
+    }
 
     /// <summary>Loads the page again, and waits for it.</summary>
     public Task ReloadAsync() => browser.CallAsync("browsingContext.reload", new { context, wait = "complete" });
