@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
 
@@ -214,7 +215,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
     }
 
     [Fact]
-    public async Task A_filter_pages_through_all_matches_and_an_items_button_only_prepares_its_command()
+    public async Task A_filter_pages_through_all_matches_and_follows_changes()
     {
         await AskAsync("DEL sieve", $"RPUSH sieve {string.Join(' ', Enumerable.Range(0, 2_400).Select(n => n % 30 == 0 ? "Hit" : "no"))}");
         await OpenAsync("sieve&key=sieve");
@@ -223,27 +224,119 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
         await Page.ShowsAsync(".pages", "page: 50. Searched 1,471 of 2,400.");
         await Page.ClickAsync("[data-page=next]");
         await Page.ShowsAsync(".pages", "page: 30. Searched 2,400 of 2,400.");
-        await Page.ClickAsync("[data-prepare=edit]");
-        Assert.Equal("#console LSET sieve 1500 Hit", (await Page.RunAsync("`${location.hash} ${line.value}`")).GetString());
-        await Page.TypeAsync("ch");
-        await Page.PressAsync("Enter");
-        await Page.ShowsAsync("#replies", "Hitch\nOK");
-        await Page.RunAsync("history.back()");
+        await Page.ClickAsync("[data-change=edit]");
+        await Page.FillAsync("#text", "Hitch");
+        await Page.ClickAsync("#save");
         await Page.ShowsAsync(".items", "1500\tHitch");
+        await AskAsync("RPUSH sieve hit-last");
+        await Page.ShowsAsync(".items", "2400\thit-last");
+        await Page.RunAsync("location.hash = '#prefix=other&key=sieve'"); // no watch reports its changes now
+        await Page.ShowsAsync(".pages", "1 to 50");
+        await Page.EnterAsync("#filter", "last");
+        await Page.ShowsAsync(".pages", "page: 1.");
+        await AskAsync("RPUSH sieve very-last");
+        await Page.ShowsAsync(".items", "2401\tvery-last");
+        Assert.Empty(Page.Faults);
+    }
 
-        await AskAsync("SADD signs {\"a\":1} it's\r\n\"\\ \u00ff\0\"\\");
-        await OpenAsync("signs&key=signs");
-        for (int left = 3; left > 0; left--)
+    [Theory]
+    [InlineData(0)]
+    [InlineData(6)]
+    public async Task Each_listed_key_opens_although_no_url_can_name_it(int db)
+    {
+        string java = "odd:\u00ac\u00ed\0\u0005t", huge = $"odd:{new string('k', 3_000)}:";
+        string many = string.Join(' ', Enumerable.Range(0, 60).Select(n => $"item{n}"));
+        (string Command, string Shown)[] keys =
+        [
+            ($"HSET {java}1 f java", "f\tjava"), ($"ZADD {java}2 1.5 m", "m\t1.5"), ($"SET {java}3 text", "text"),
+            ($"XADD {java}4 1-1 f entry", "f entry"), ($"SADD {huge}1 member", "member\tEdit"), ($"SET {huge}2 long", "long"),
+            ($"JSON.SET {huge}3 $ [7]", "[\n  7\n]"), ($"RPUSH {huge}4 {many}", "49\titem49"),
+        ];
+        await AskAsync([$"SELECT {db}", .. keys.Select(key => key.Command), "SET  nameless"]);
+        await Page.RunAsync($"location.hash = '#prefix=&db={db}&key='");
+        await Page.ShowsAsync("#value pre", "nameless");
+        await Page.RunAsync($"location.hash = '#prefix=odd%3A&db={db}'");
+        await Page.ShowsAsync("#count", "8 keys");
+        for (int at = 0; at < keys.Length; at++)
         {
-            await Page.ShowsAsync("#value .facts", $"{left} member");
-            await Page.ClickAsync("[data-prepare=remove]");
-            Assert.Equal($":{left}", (await AskAsync("SCARD signs"))[0]);
-            await Page.PressAsync("Enter");
-            await Page.ShowsAsync("#replies > :last-child samp", "(integer) 1");
-            await Page.ViewAsync("keys");
+            if (at == 4) await Page.ClickAsync(".rows .folder"); // its name is too long for a prefix
+            await Page.ClickAsync($".rows [data-key$='{(at < 4 ? "t" : "%3A")}{(at % 4) + 1}']");
+            await Page.ShowsAsync("#value", keys[at].Shown);
         }
 
+        await Page.ClickAsync("[data-page=next]");
+        await Page.ClickAsync("[data-field='50-item50'] + td [data-change=edit]");
+        await Page.FillAsync("#text", "changed");
+        await Page.ClickAsync("#save");
+        await Page.ShowsAsync(".items", "50\tchanged");
+        await AskAsync($"SELECT {db}", $"DEL {huge}4");
+        await Page.ShowsAsync("#value", "does not exist any more");
+        await Page.ShowsAsync("#count", "3 keys");
         Assert.Empty(Page.Faults);
+    }
+
+    [Fact]
+    public async Task A_typed_address_is_followed_and_so_is_the_TTL_of_the_open_key()
+    {
+        await AskAsync("SET user:1 ann");
+        await Page.RunAsync("location.hash = '#prefix=user:&key=user%3a1'");
+        await Page.ShowsAsync("#value .facts", "never expires");
+        await AskAsync("SET user:2 bob", "EXPIRE user:1 100000");
+        await Page.ShowsAsync("#count", "2 keys");
+        await Page.ShowsAsync("#value .facts", "expires in 1 d 3 h");
+        await Page.ShowsAsync(".rows .open", "1 d 3 h");
+        await AskAsync("PERSIST user:1");
+        await Page.ShowsAsync("#value .facts", "never expires");
+    }
+
+    /// <summary>A browser has six connections to a host. Small windows are all visible, unlike tabs.</summary>
+    [Fact]
+    public async Task Seven_windows_all_follow_a_change_and_a_hidden_one_holds_no_stream()
+    {
+        await AskAsync("SET tabs:1 old");
+        await OpenAsync("tabs%3A&key=tabs%3A1");
+        await Page.RunAsync("window.others = []; window.all = () => [window, ...others].map(one => one.document.body?.innerText ?? '')");
+        try
+        {
+            for (int count = 1; count < 7; count++)
+            {
+                await Page.RunAsync("others.push(open('/ui#prefix=tabs%3A', '_blank', 'popup,width=900,height=500'))");
+                await Page.UntilAsync("others.at(-1).document.body?.innerText.includes('No changes yet.')");
+            }
+
+            await Page.ClickAsync("[data-do=edit]");
+            await Page.RunAsync("text.value = 'from one of seven'");
+            await Page.ClickAsync("#save");
+            await Page.ShowsAsync("#value pre", "from one of seven");
+            await Page.UntilAsync("all().every(text => text.includes('from one of seven'))");
+            await Page.ShowsAsync("#sentence", "All is well");
+        }
+        finally
+        {
+            await Page.RunAsync("others.forEach(one => one?.close())");
+        }
+
+        await WatchersAsync(1);
+        await HideAsync("true");
+        await WatchersAsync(0);
+        await AskAsync("SET tabs:2 meanwhile");
+        await HideAsync("false");
+        await Page.ShowsAsync("#changes", "meanwhile");
+        Assert.Empty(Page.Faults);
+
+        Task HideAsync(string isHidden) => Page.RunAsync($$"""
+            Object.defineProperty(document, 'hidden', { value: {{isHidden}}, configurable: true });
+            document.dispatchEvent(new Event('visibilitychange'));
+            """);
+
+        Task WatchersAsync(int count) => Wait.UntilAsync($"the nodes have {count} watchers", async () =>
+        {
+            using var client = new Client();
+            Answer[] pages = await Task.WhenAll(three.Shard.Nodes.Select(node => client.SendAsync(HttpMethod.Get, $"{node.Url}/metrics")));
+            return pages.SelectMany(page => page.Text.Split('\n'))
+                .Where(line => line.StartsWith("gache_watchers", StringComparison.Ordinal))
+                .Sum(line => int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture)) == count;
+        });
     }
 
     private async Task OpenAsync(string prefix)

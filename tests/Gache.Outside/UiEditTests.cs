@@ -112,16 +112,9 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
         await ReplaceAsync(Page, "2", "2,");
         await Page.ShowsAsync("#check", "line 2, column 3");
         await SaveAsync(Page, "#notice", "your text is not");
-        await Page.RunAsync("""
-            (plain => window.fetch = async (path, options) => {
-              const answer = await plain(path, options);
-              if (!options.body?.includes('IFEQ')) return answer;
-              window.fetch = plain;
-              throw new TypeError('Failed to fetch');
-            })(fetch)
-            """);
+        await LoseAnswerAsync("IFEQ");
         await Page.ClickAsync("#save-anyway");
-        await Page.ShowsAsync("#notice", "may or may not");
+        await Page.ShowsAsync("#notice", "May have been saved: the node did not answer.");
         await Page.ClickAsync("#save");
         await Page.ClickAsync("#save-anyway");
         await Page.UntilAsync("editor.hidden");
@@ -206,11 +199,153 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
         await SaveAsync(Page, "[data-field=age]", "7");
     }
 
+    [Fact]
+    public async Task An_item_of_a_list_that_has_moved_is_saved_only_after_the_user_has_found_it_again()
+    {
+        await AskAsync("RPUSH q j1 j2 j3 j4 j5");
+        await ChooseAsync("q", row: 2, "edit");
+        await Page.FillAsync("#text", "mine");
+        await AskAsync("LPOP q");
+        await AskAsync("RPUSH q j6"); // the length is the same again
+        await SaveAsync(Page, "#notice", "Not saved: the list has changed");
+        Assert.Equal("j2 j3 j4 j5 j6", await ListAsync("q"));
+        Assert.Equal("", await Page.TextAsync("#overwrite"));
+
+        await Page.ShowsAsync(".items tbody tr", "j2");
+        await Page.ClickAsync(".items tbody tr:nth-child(2) [data-change=edit]");
+        await SaveAsync(Page, ".items", "1\tmine");
+        Assert.Equal("j2 mine j4 j5 j6", await ListAsync("q"));
+    }
+
     [Theory]
-    [InlineData("SET bytes \u00ff", "binary value")]
-    [InlineData("SET zero a\0b", "binary value")]
+    [InlineData("a b a", 2, null, "a b")]
+    [InlineData("a b a", 0, null, "b a")]
+    [InlineData("a b a c a", 2, null, "a b c a")]
+    [InlineData("a a a", 1, "LPOP", "a a")]
+    public async Task Remove_takes_the_chosen_one_of_equal_items_or_none(string items, int row, string? meanwhile, string expected)
+    {
+        string key = $"equal{items.Length}{row}";
+        await AskAsync($"RPUSH {key} {items}");
+        await ChooseAsync(key, row, "remove");
+        if (meanwhile is not null) await AskAsync($"{meanwhile} {key}");
+        await Page.ClickAsync(".change button.bad");
+        if (meanwhile is null) await Page.UntilAsync("!document.querySelector('.change')");
+        else await Page.ShowsAsync(".change", "Not saved: the list has changed");
+        Assert.Equal(expected, await ListAsync(key));
+    }
+
+    [Theory]
+    [InlineData("RPUSH twolist 0.1", "LSET twolist 0 ", "LINDEX twolist 0")]
+    [InlineData("ZADD twoscores 0.1 m", "ZADD twoscores {0} m", "ZSCORE twoscores m")]
+    [InlineData("HSET twofields f 0.1", "HSET twofields f ", "HGET twofields f")]
+    public async Task The_second_change_of_an_item_is_told_about_the_first(string create, string change, string read)
+    {
+        string key = create.Split(' ')[1];
+        await AskAsync(create);
+        await ChooseAsync(key, row: 0, "edit");
+        await Page.FillAsync("#text", "7");
+        await ChangeAsync(5);
+        await SaveAsync(Page, "#notice", "Not saved: somebody else has changed this value.");
+        Assert.Equal(("5", "\"5\""), ((await Page.TextAsync("#theirs ins")).Trim(), await AskAsync(read)));
+        await Page.ClickAsync("#overwrite");
+        await Page.UntilAsync("editor.hidden");
+        Assert.Equal("\"7\"", await AskAsync(read));
+
+        await Page.ShowsAsync("[data-field]", "7");
+        await Page.ClickAsync("[data-change=remove]");
+        await ChangeAsync(9);
+        await Page.ClickAsync(".change button.bad");
+        await Page.ShowsAsync(".change", "Not saved: ");
+        Assert.Equal("\"9\"", await AskAsync(read));
+
+        Task ChangeAsync(int to) =>
+            AskAsync(change.EndsWith(' ') ? $"{change}{to}" : change.Replace("{0}", $"{to}", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_binary_value_is_edited_with_escapes_and_keeps_its_TTL()
+    {
+        await AskAsync("HSETEX blob EX 5000 FIELDS 1 f \u00ff\0\\old");
+        await ChooseAsync("blob", row: 0, "edit");
+        await ReplaceAsync(Page, "old", @"\xFEnew");
+        await SaveAsync(Page, "[data-field=f] > bdi", @"\xff\x00\x5c\xfenew");
+        Assert.Matches(@":(5000|4\d{3})\b", await AskAsync("HTTL blob FIELDS 1 f"));
+
+        await AskAsync("SET bytes \u00ffold EX 5000");
+        await EditAsync(Page, "bytes");
+        await ReplaceAsync(Page, "old", "new");
+        await SaveAsync(Page, "#value pre", "ff 6e 65 77");
+        Assert.InRange(await TtlAsync("bytes"), 4_000, 5_000);
+    }
+
+    [Fact]
+    public async Task Each_type_gets_and_loses_items_in_place()
+    {
+        foreach ((string create, string? name, string value, string shown) in new[]
+        {
+            ("SADD kind:set a", null, "it's\n\"b\"", "\"b\""), ("ZADD kind:zset 1 a", "b", "+inf", "b\tinf"),
+            ("RPUSH kind:list a", null, "b", "1\tb"), ("XADD kind:stream 1-1 f a", "g", "b", "g b"),
+        })
+        {
+            string key = create.Split(' ')[1].Replace(":", "%3A", StringComparison.Ordinal);
+            await AskAsync(create);
+            await Page.RunAsync($"location.hash = '#prefix=kind&key={key}'");
+            await Page.ShowsAsync("#value h3", create.Split(' ')[1]);
+            await Page.ClickAsync("[data-change=add]");
+            if (name is not null) await Page.TypeAsync(name);
+            await Page.FillAsync("#text", value);
+            await SaveAsync(Page, ".items", shown);
+            await Page.ShowsAsync("#value .facts > span", "2 ");
+            await Page.ClickAsync("[data-change=remove]");
+            await Page.ClickAsync(".change button.bad");
+            await Page.ShowsAsync("#value .facts > span", "1 ");
+        }
+
+        await AskAsync("SADD tags old taken");
+        await OpenAsync(Page, "tags", db: 0);
+        await Page.ClickAsync("[data-field=old] + td [data-change=edit]");
+        await Page.FillAsync("#text", "taken");
+        await SaveAsync(Page, "#notice", "Not saved: this item exists already.");
+        await Page.FillAsync("#text", "new");
+        await SaveAsync(Page, "[data-field=new]", "new");
+        Assert.Equal(":2", await AskAsync("SCARD tags"));
+    }
+
+    [Fact]
+    public async Task A_failed_save_says_what_became_of_it_and_the_next_try_knows_its_own_key()
+    {
+        foreach ((string key, string second) in new[] { ("lost1", "first"), ("lost2", "typed on") })
+        {
+            await Page.ClickAsync("#create");
+            await Page.FillAsync("#new-name", key);
+            await Page.FillAsync("#new-ttl", "1h");
+            await Page.FillAsync("#text", "first");
+            await LoseAnswerAsync("NX");
+            await SaveAsync(Page, "#notice", "May have been saved: the node did not answer.");
+            await Page.FillAsync("#text", second);
+            await SaveAsync(Page, "#value h3", key);
+            await Page.UntilAsync("editor.hidden");
+            int db = int.Parse((await Page.RunAsync("database.value")).GetString()!, CultureInfo.InvariantCulture);
+            Assert.Equal($"\"{second}\"", await AskAsync($"GET {key}", db));
+            Assert.InRange(await TtlAsync(key, db), 3_000, 3_600);
+        }
+
+        await AskAsync("RPUSH lostlist a");
+        await OpenAsync(Page, "lostlist", db: 0);
+        await Page.ClickAsync("[data-change=add]");
+        await Page.TypeAsync("b");
+        await LoseAnswerAsync("RPUSH", "Response.json([{ error: 'OOM no memory' }])", isSent: false);
+        await SaveAsync(Page, "#notice", "Not saved: OOM");
+        await LoseAnswerAsync("RPUSH", "Response.json([{ error: 'ERR outcome unknown: read the key before you retry' }])");
+        await SaveAsync(Page, "#notice", "May have been saved: ERR outcome unknown");
+        await SaveAsync(Page, "#notice", "may add it twice");
+        Assert.Equal("a b", await ListAsync("lostlist"));
+    }
+
+    [Theory]
+    [InlineData("SETRANGE large 2000000 x", "too large")]
     [InlineData("SETRANGE huge 20000000 x", "GETRANGE")]
-    public async Task A_value_that_is_no_whole_text_can_be_deleted_but_not_edited(string command, string reason)
+    public async Task A_huge_value_can_be_deleted_but_not_edited(string command, string reason)
     {
         string key = command.Split(' ')[1];
         await AskAsync(command);
@@ -265,6 +400,27 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
         await page.UntilAsync("editor.hidden || !text.readOnly");
         await page.ShowsAsync(selector, text);
     }
+
+    /// <summary>Opens a collection, and presses a button in one of its rows.</summary>
+    private async Task ChooseAsync(string key, int row, string verb)
+    {
+        await OpenAsync(Page, key, db: 0);
+        await Page.ClickAsync($"[data-change={verb}][data-row='{row}']");
+    }
+
+    /// <summary>Replaces the answer to the next request that has a text in its body. By default its connection breaks.</summary>
+    private async Task LoseAnswerAsync(string text, string answer = "Promise.reject(new TypeError('lost'))", bool isSent = true) =>
+        await Page.RunAsync($$"""
+            (plain => window.fetch = async (path, options) => {
+              if (!options.body?.includes('"{{text}}"')) return plain(path, options);
+              window.fetch = plain;
+              if ({{(isSent ? "true" : "false")}}) await plain(path, options);
+              return {{answer}};
+            })(fetch) && true
+            """);
+
+    private async Task<string> ListAsync(string key) =>
+        (await AskAsync($"EVAL return(table.concat(redis.call('LRANGE',KEYS[1],0,-1),'\\32')) 1 {key}")).Trim('"');
 
     private async Task<long> TtlAsync(string key, int db = 0) =>
         long.Parse((await AskAsync($"TTL {key}", db)).AsSpan(1), CultureInfo.InvariantCulture);

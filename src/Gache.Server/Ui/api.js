@@ -3,6 +3,14 @@
 const TOKEN = 'gache-token';
 const counted = { requests: 0 };
 
+/**
+ * The application that an administrator has chosen, or null. It is in the query, so another choice loads the page again.
+ * No answer, edit or timer can therefore outlive it, and reach the keys of another application.
+ */
+export const application = new URLSearchParams(location.search).get('app') || null;
+
+const OF_KEYS = /^\/(key|batch|watch|redis|top)/;
+
 /** True once the node has said that it needs a login. */
 let hasLogins = false;
 
@@ -28,13 +36,17 @@ export class Refused extends Error {
   }
 }
 
+/** Returns true if the node would refuse the same request again. It logs such refusals, so only the user repeats them. */
+export const isFinal = error => error.status < 500 && error.problem?.retryable === false;
+
 /** Sends a request and returns the response, whatever its status is. */
 export function send(path, { method = 'GET', headers = {}, body, signal } = {}) {
   counted.requests++;
   const login = token.value ? { Authorization: authorizationOf(token.value) } : {};
+  const scope = application && OF_KEYS.test(path) ? { 'Gache-Application': encodeURIComponent(application) } : {};
   // Without credentials the browser does not open its own dialog for a login.
   const credentials = hasLogins ? 'omit' : 'same-origin';
-  return fetch(path, { method, headers: { ...headers, ...login }, body, signal, credentials, cache: 'no-store', redirect: 'manual' });
+  return fetch(path, { method, headers: { ...headers, ...login, ...scope }, body, signal, credentials, cache: 'no-store', redirect: 'manual' });
 }
 
 /** Sends a request and returns the response if it is a success. */

@@ -1,5 +1,6 @@
 // The console. Only its own form and its own button run a command. The address never writes into its line.
 
+import { application } from './api.js';
 import { database } from './database.js';
 import { byId, el, show } from './dom.js';
 import { visible } from './keytext.js';
@@ -112,7 +113,7 @@ function hint() {
 export function drawConsole() {
   if (question?.db !== database()) question = null; // the prompt must show where it would run
   const button = (id, text) => el('button', { type: 'button', id }, text);
-  show(byId('prompt'), `${t('database.short', { n: database() })}>`);
+  show(byId('prompt'), application && `${application} `, `${t('database.short', { n: database() })}>`);
   show(byId('hint'), running ? button('abort', t('stop')) : hint());
   show(byId('question'), question && [
     el('p', null, el('code', null, visible(question.line)), ' ', t(`danger.${question.danger}`)),

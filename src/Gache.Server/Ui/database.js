@@ -19,7 +19,8 @@ export const hasOthers = () => used.some(one => one !== chosen);
 
 /** Returns the address of the page that shows a prefix, and perhaps a key and a search. */
 export const addressOf = (db, prefix, key, { pattern = '', type } = {}) => `#prefix=${prefix}${
-  Object.entries({ db, match: encodeURIComponent(pattern.toWellFormed()), type, key }).map(([name, value]) => (value ? `&${name}=${value}` : '')).join('')}`;
+  Object.entries({ db, match: encodeURIComponent(pattern.toWellFormed()), type })
+    .map(([name, value]) => (value ? `&${name}=${value}` : '')).join('')}${typeof key === 'string' ? `&key=${key}` : ''}`;
 
 /** Chooses the database. */
 export function chooseDatabase(number) {
@@ -28,10 +29,14 @@ export function chooseDatabase(number) {
   byId('database').value = chosen;
 }
 
-/** Learns from the node's metrics which databases have keys. Returns true if that has changed. */
-export function noteDatabases(metrics) {
+/** Returns the databases that have keys outside of applications, by the node's metrics. */
+export const databasesIn = metrics =>
+  [...metrics.matchAll(/^gache_store_database_keys\{.*db="(\d+)".*\} [1-9]/gm)].map(match => Number(match[1]));
+
+/** Notes which databases have keys. Returns true if that has changed. */
+export function noteDatabases(numbers) {
   const before = used.join();
-  used = [...metrics.matchAll(/^gache_store_database_keys\{.*db="(\d+)".*\} [1-9]/gm)].map(match => Number(match[1])).sort((a, b) => a - b);
+  used = numbers.toSorted((a, b) => a - b);
   drawDatabases();
   return used.join() !== before;
 }

@@ -1,66 +1,91 @@
-// The editor of strings, documents and the fields of hashes. Its text stays until it is saved or discarded, whatever else the page shows.
+// The editor of strings, documents and the items of collections. Its text stays until it is saved or discarded, whatever else is shown.
 
 import { Refused } from './api.js';
+import { readTtl } from './commandreads.js';
 import { database } from './database.js';
 import { byId, el, show } from './dom.js';
+import { isAppended, listChanged, readItem, scoreText, storeItem } from './itemwrites.js';
 import { errorIn, indented, isJson, minified } from './json.js';
-import { idOfName, nameOf, visible } from './keytext.js';
+import { bytesAsText, bytesOf, idOf, idOfName, jsonOf, nameOf, visible } from './keytext.js';
 import { hunksOf, linesOf, mergeLines, mergeMembers, withLineEnds } from './merge.js';
 import { paced } from './pace.js';
-import { readField, readText } from './reads.js';
+import { readText } from './reads.js';
 import { t } from './text.js';
-import { parseTtl, reasonOf, store, ttlText } from './writes.js';
+import { failureText, isInDoubt, parseTtl, reasonOf, setTtl, store, ttlText } from './writes.js';
 
 const MOST_CHARACTERS = 1 << 20; // a textarea with more reacts slowly
 const PAUSE = 200; // milliseconds between two checks while the user types
+const JUST_SET = 5_000; // milliseconds for which a TTL counts as the one that this save has set
+
+/** What the name and the value of each type's items are called. Items of lists and sets have no name. */
+const PARTS = { hash: ['field', 'value'], zset: ['member', 'score'], stream: ['field', 'value'], list: [null, 'value'], set: [null, 'member'] };
 
 const form = byId('editor');
 const field = byId('text');
 
 /**
  * The open edit, or null. It has the key's db, id and isDocument, and:
- * - field: the id of the hash's field; undefined if the whole key is edited
- * - base: the stored version that saving replaces; null for a new key or field
+ * - item: as targetOf returns it; undefined if the whole key is edited
+ * - base: the stored version that saving replaces; null for a new key or item
  * - original: the text that the field was filled with, with its own line ends
+ * - isEscaped: true if the text stands for bytes, as \xff does
+ * - lost: the tries whose outcome is unknown, each with its place, value and ttl
  * - theirs: the stored version, after a conflict
- * - question: 'discard' or 'invalid', while the user must confirm that
+ * - question: 'discard', 'invalid' or 'again', while the user must confirm that
  */
 let edit = null;
 let user = null;
 let onEnd = () => {};
 
-/** Sets the function that is called when the user ends an edit. It gets the db and id of a saved key or null, and the field. */
+/** Sets the function that is called when the user ends an edit. It gets the db and id of a saved key or null, and the item. */
 export function afterEdit(listener) {
   onEnd = listener;
 }
 
-/** Returns why a value cannot be edited, or an empty text. */
-export function whyNotEditable(value) {
-  if (typeof value !== 'string' || value.includes('\0')) return t('edit.binary');
-  return value.length > MOST_CHARACTERS ? t('edit.large') : '';
+const isBinary = value => typeof value !== 'string' || value.includes('\0');
+
+/** Returns true if a value is too large for the editor. A byte may take four characters there. */
+export const isTooLarge = value => (value.base64 ?? value).length > (isBinary(value) ? MOST_CHARACTERS / 4 : MOST_CHARACTERS);
+
+const isSame = (one, other) => JSON.stringify(one) === JSON.stringify(other);
+const textOf = ({ value, isDocument }) => (isDocument ? indented(value) : isBinary(value) ? bytesAsText(bytesOf(idOf(value))) : value);
+
+function isChanged() {
+  if (!edit) return false;
+  const { base, lost, isEscaped } = edit;
+  if (!base) return field.value !== '' || lost.length > 0;
+  return lost.length > 0 || isEscaped !== isBinary(base.value) || field.value !== textOf(base).replace(/\r\n?/g, '\n');
 }
 
-const textOf = ({ value, isDocument }) => (isDocument ? indented(value) : value);
-const isChanged = () => edit !== null && field.value !== (edit.base ? textOf(edit.base).replace(/\r\n?/g, '\n') : '');
-const typedValue = () => (edit.isDocument ? minified(field.value) : withLineEnds(field.value, edit.original)).toWellFormed();
+function typedValue() {
+  if (edit.isDocument) return minified(field.value).toWellFormed();
+  if (edit.isEscaped) return jsonOf(idOfName(field.value.replace(/\\x[\dA-F]{2}/gi, escape => escape.toLowerCase())));
+  return edit.item?.type === 'zset' ? scoreText(field.value) : withLineEnds(field.value, edit.original).toWellFormed();
+}
 
-/** Opens the editor for a value that was read. Without one it creates the field, or else a key whose name begins with the id. */
-export function beginEdit(id, base = null, hashField = undefined) {
-  if (isChanged() || edit?.isSaving) {
+/** Opens the editor for a value that was read. Without one it creates the item, or else a key whose name begins with the id. */
+export function beginEdit(id, base = null, item = undefined) {
+  const isMoved = item?.place && edit?.item?.place && edit.db === database() && edit.id === id && isSame(edit.base.value, base.value);
+  if (isMoved && !edit.isSaving) {
+    Object.assign(edit, { item, theirs: null, fault: '' }); // the user has found the item again, and the text goes there
+  } else if (isChanged() || edit?.isSaving) {
     edit.fault = t('edit.unsaved');
   } else {
     const isDocument = Boolean(base?.isDocument);
-    edit = { db: database(), id, field: hashField, isDocument, base, wasJson: base !== null && isJson(base.value) };
-    [byId('new-name').value, byId('new-type').value] = [nameOf(hashField ?? id), isDocument ? 'json' : 'string'];
+    edit = { db: database(), id, item, isDocument, base, wasJson: base !== null && !isBinary(base.value) && isJson(base.value), lost: [] };
+    [byId('new-name').value, byId('new-type').value] = [nameOf(item ? item.name ?? '' : id), isDocument ? 'json' : 'string'];
     byId('new-ttl').value = base?.expiresInMs === undefined ? '' : ttlText(base.expiresInMs); // in case the key must be created again
-    fill(base ? textOf(base) : '');
+    fill(base ?? { value: '' });
   }
   drawEditor();
-  (edit.base ? field : byId('new-name')).focus();
+  (asksName(edit) ? byId('new-name') : field).focus();
 }
 
-function fill(text) {
-  [edit.original, field.value] = [text, text];
+const asksName = ({ base, item }) => !base && (!item || PARTS[item.type][0] !== null);
+
+function fill(version) {
+  edit.isEscaped = isBinary(version.value);
+  field.value = edit.original = textOf(version);
   field.setSelectionRange(0, 0);
 }
 
@@ -86,7 +111,7 @@ function close() {
 function end(saved) {
   const ended = edit;
   close();
-  onEnd(saved, ended.field);
+  onEnd(saved, ended.item);
 }
 
 /** Puts the caret on the first error in the JSON. Returns false if there is none. */
@@ -101,8 +126,12 @@ function showError() {
 async function save(isConfirmed = false) {
   if (edit.base && !isChanged()) return end(null);
   if ((edit.isDocument || (edit.wasJson && !isConfirmed)) && showError()) {
-    if (edit.isDocument) edit.fault = t('edit.not-json');
+    if (edit.isDocument) edit.fault = failureText(t('edit.not-json'), mayBeSaved(edit));
     else edit.question = 'invalid';
+    return;
+  }
+  if (!edit.base && isAppended(edit.item?.type) && edit.lost.length > 0 && !isConfirmed) {
+    edit.question = 'again';
     return;
   }
   const mine = edit;
@@ -111,7 +140,7 @@ async function save(isConfirmed = false) {
   try {
     if (await write(mine, typedValue()) && edit === mine) end(mine);
   } catch (error) {
-    mine.fault = reasonOf(error);
+    mine.fault = failureText(reasonOf(error), mayBeSaved(mine));
   }
   mine.isSaving = false;
   if (edit?.theirs && !edit.fault) {
@@ -121,35 +150,64 @@ async function save(isConfirmed = false) {
   }
 }
 
-/** Returns true if the key has the value now. Otherwise it notes the conflict in the edit. */
+const placeOf = ({ id, item }) => `${id} ${item?.name ?? ''}`; // a second try may have another name
+const mayBeSaved = mine => mine.lost.some(({ place }) => place === placeOf(mine));
+const refusal = why => new Refused(412, { detail: t(why) });
+
+/** Returns true if the key has the value now, and false after a conflict, which it notes in the edit. Throws after any other failure. */
 async function write(mine, value) {
-  const isField = mine.field !== undefined;
-  const name = idOfName(byId('new-name').value.trim());
-  if (!mine.base && !name) throw new Refused(400, { detail: t(isField ? 'field.no-name' : 'edit.no-name') });
-  if (!mine.base) mine[isField ? 'field' : 'id'] = name;
-  const ttl = mine.base ? null : parseTtl(byId('new-ttl').value);
-  if (await store(mine, value, ttl)) return true;
-  if (!mine.base) throw new Refused(412, { detail: t(isField ? 'field.exists' : 'edit.exists') });
-  const stored = isField ? await readField(mine.db, mine.id, mine.field)
-    : await readText(mine.db, mine.id).catch(error => (error.code === 'key-not-found' ? null : Promise.reject(error)));
-  if (!stored || stored.isDocument !== mine.isDocument || whyNotEditable(stored.value)) {
-    const why = isField ? t(stored ? 'field.replaced' : 'field.gone') : t(stored ? 'edit.replaced' : 'edit.gone');
-    [mine.base, mine.theirs, mine.fault] = [null, null, why];
+  const { db, item, base } = mine;
+  if (asksName(mine)) {
+    const name = idOfName(byId('new-name').value.trim());
+    if (!name) throw refusal('edit.no-name');
+    if (item) item.name = name;
+    else mine.id = name;
+  }
+  const isNewKey = !base && !item;
+  const ttl = isNewKey ? parseTtl(byId('new-ttl').value) : null;
+  try {
+    if (await (item ? storeItem(mine, value) : store(mine, value, ttl))) return true;
+  } catch (error) {
+    if (isInDoubt(error)) mine.lost.push({ place: placeOf(mine), value, ttl });
+    throw error;
+  }
+
+  const stored = item ? await readItem(mine, value)
+    : await readText(db, mine.id).catch(error => (error.code === 'key-not-found' ? null : Promise.reject(error)));
+  const fits = stored?.value !== undefined && !stored.type && stored.isDocument === mine.isDocument && !isTooLarge(stored.value);
+  const own = fits && mine.lost.findLast(one => one.place === placeOf(mine) && isSame(one.value, stored.value));
+  if (own && isNewKey && own.ttl !== ttl) await setTtl(db, mine.id, ttl);
+  if (fits && isSame(stored.value, value) && (own || !isNewKey || await hasTtl(mine, ttl))) return true;
+  if (own) { // an earlier try was applied, and the user has typed on
+    [mine.base, mine.theirs, mine.lost] = [stored, null, []];
+    return write(mine, value);
+  }
+  if (!base) throw refusal(mayBeSaved(mine) ? 'edit.other-value' : item ? 'item.exists' : 'edit.exists');
+  if (fits) {
+    mine.theirs = stored;
     return false;
   }
-  mine.theirs = stored;
-  return stored.value === value; // as after an earlier try whose answer was lost
+  if (item?.place) throw listChanged();
+  [mine.base, mine.theirs] = [null, null];
+  throw refusal(stored ? 'edit.replaced' : item ? 'item.gone' : 'edit.gone');
+}
+
+/** Returns true if a key has about this TTL. A browser or proxy may repeat a request whose answer was lost, and the page never knows. */
+async function hasTtl({ db, id }, ttl) {
+  const { expiresInMs } = await readTtl(db, id);
+  return ttl === null ? expiresInMs === undefined : Math.abs(ttl - expiresInMs) < JUST_SET;
 }
 
 function merge() {
   const { base, theirs, isDocument } = edit;
   if (isDocument && showError()) return;
-  const value = (isDocument ? mergeMembers : mergeLines)(base.value, typedValue(), theirs.value);
+  const versions = [base.value, typedValue(), theirs.value];
+  const value = versions.some(isBinary) ? null : (isDocument ? mergeMembers : mergeLines)(...versions);
   if (value === null) {
     edit.fault = t('conflict.overlap');
   } else {
     [edit.base, edit.theirs, edit.note] = [theirs, null, t('conflict.merged')];
-    fill(textOf({ value, isDocument }));
+    fill({ value, isDocument });
   }
   field.focus();
 }
@@ -184,10 +242,10 @@ async function act(name) {
 
 const button = (id, text, look) => el('button', { type: 'button', id, class: look, 'aria-disabled': edit.isSaving && 'true' }, text);
 
-/** Puts the editor into the cell of its field. While that cell is not drawn, and for a whole key, it stands above the value. */
+/** Puts the editor into the cell of its item. While that cell is not drawn, and for a whole key, it stands above the value. */
 export function placeEditor(focused = document.activeElement) {
-  const isOpen = edit?.base && edit.field !== undefined && byId('value').dataset.open === `${edit.db}:${edit.id}`;
-  const cell = isOpen && byId('value').querySelector(`[data-field="${edit.field}"]`);
+  const isOpen = edit?.base && edit.item && byId('value').dataset.open === `${edit.db}:${edit.id}`;
+  const cell = isOpen && byId('value').querySelector(`[data-field="${edit.item.mark}"]`);
   if (form.parentNode === (cell || byId('value').parentNode)) return;
   if (cell) cell.append(form);
   else byId('value').before(form);
@@ -196,25 +254,26 @@ export function placeEditor(focused = document.activeElement) {
 
 /** Draws all but the user's own text. */
 export function drawEditor() {
-  const isField = edit?.field !== undefined;
+  const item = edit?.item;
   placeEditor();
   form.hidden = !edit;
-  form.classList.toggle('of-field', isField);
-  byId('value').hidden = Boolean(edit && !edit.isAside && !isField);
+  form.classList.toggle('of-item', Boolean(item));
+  byId('value').hidden = Boolean(edit && !edit.isAside && !item);
   byId('theirs').hidden = !edit?.theirs;
   show(byId('theirs').lastElementChild, edit?.theirs && marked(textOf(edit.theirs), textOf(edit.base)));
   if (!edit) return;
   const { db, id, base, theirs, question, fault, note } = edit;
-  const isChecked = edit.isDocument || edit.wasJson || /^\s*(\{\s*"|\[\s*[{"])/.test(field.value);
+  const isChecked = edit.isDocument || edit.wasJson || (!edit.isEscaped && /^\s*(\{\s*"|\[\s*[{"])/.test(field.value));
   field.readOnly = Boolean(edit.isSaving);
-  byId('new').hidden = base !== null;
-  show(byId('new-name').labels[0], t(isField ? 'item.field' : 'column.key'));
-  const title = isField ? `${nameOf(id)} › ${base ? nameOf(edit.field) : t('field.new')}` : base && nameOf(id);
+  const [namePart, valuePart] = PARTS[item?.type] ?? [null, 'value'];
+  byId('new').hidden = !asksName(edit);
+  show(byId('new-name').labels[0], namePart ? t(`item.${namePart}`) : t('column.key'));
+  const title = item ? `${nameOf(id)} › ${base ? item.label ?? nameOf(item.name ?? '') : t('item.new')}` : base && nameOf(id);
   show(byId('editor-title'), title === null ? t('edit.new') : el('span', { class: 'name' }, title),
     (db > 0 || database() > 0) && el('small', null, t('database.number', { n: db })));
-  show(field.labels[0], t(theirs ? 'conflict.mine' : 'item.value'));
-  show(byId('check'), isChecked && verdictOn(field.value));
-  show(byId('notice'), theirs && el('p', null, t('conflict')), Boolean(note) && el('p', null, note),
+  show(field.labels[0], theirs ? t('conflict.mine') : t(`item.${valuePart}`));
+  show(byId('check'), edit.isEscaped ? t('edit.binary') : isChecked && verdictOn(field.value));
+  show(byId('notice'), theirs && el('p', null, failureText(t('conflict'), mayBeSaved(edit))), Boolean(note) && el('p', null, note),
     Boolean(fault) && el('p', { class: 'bad' }, fault),
     question && el('p', null, t(`question.${question}`)));
   show(byId('editor-actions'), question ? [

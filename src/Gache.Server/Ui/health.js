@@ -50,7 +50,8 @@ export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
   if (lines === null) return { level: 'unknown', text: t('asking'), advice: [], told: [] };
   const told = linesToShow(lines, shards && alarms);
   if (!shards) {
-    return { level: !isReady ? 'bad' : told.length > 0 ? 'warning' : 'good', text: t(isReady ? 'ready' : 'not-ready'), advice: [], told };
+    if (!isReady) return { level: 'bad', text: t('not-ready'), advice: [], told };
+    return { level: told.length > 0 ? 'warning' : 'good', text: t(told.length > 0 ? 'ready.warned' : 'ready'), advice: [], told };
   }
 
   const news = newLeaders(shards).map(shard => ({ text: t('new-leader', { shard: nameOfShard(shard), leader: shard.leader }) }));
@@ -74,6 +75,8 @@ export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
     const text = t('down', { n: verdict.silent.length, nodes: verdict.silent.join(', ') });
     return { level, text, advice: [...adviceForSilent(down, shards, at, login), ...news], told };
   }
+
+  if (told.length > 0) return { level, text: t('noticed'), advice: news, told };
 
   const nodes = members.length;
   const text = nodes === 1 ? t('well.node') : shards.length === 1 ? t('well.shard', { nodes }) : t('well', { shards: shards.length, nodes });

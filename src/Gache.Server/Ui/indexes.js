@@ -3,7 +3,7 @@
 import { addressOf, inDatabase } from './database.js';
 import { byId, el, show } from './dom.js';
 import { isJson, scalarsOf } from './json.js';
-import { foldersOf, idOf, idOfName, jsonOf, nameOf, visible } from './keytext.js';
+import { foldersOf, idOf, idOfAddress, idOfName, jsonOf, nameOf, visible } from './keytext.js';
 import { pairsOf, pipeline } from './redis.js';
 import { bytes, number, t } from './text.js';
 
@@ -11,6 +11,7 @@ const ROWS = 25; // on a page
 const COLUMNS = 12; // fields of the schema that the results show
 const CELL = 120; // characters; the key's link shows the rest
 const OTHERS = 10; // indexes beside the chosen one that one look reads, because each read goes to all shards
+const REST = 4; // a search is repeated only after this multiple of the time that it took
 const EXAMPLE = 'FT.CREATE products ON HASH PREFIX 1 product: SCHEMA title TEXT color TAG price NUMERIC'.split(' ');
 
 let names = null; // the ids of the indexes
@@ -19,15 +20,19 @@ let infos = new Map(); // by id: what FT.INFO said, or its error, and readAt
 let chosen = null;
 let query = '';
 let order = null; // the field and the direction
-let hits = null; // a page: command, fields, offset, total, rows and milliseconds; or error
+let hits = null; // a page: command, fields, offset, total, rows, milliseconds and dueAt; or error
 let asked = 0;
+let mayCreate = false;
 
 const objectOf = list => Object.fromEntries(pairsOf(list));
 const textOf = content => nameOf(idOf(content));
-const faultOf = error => ({ error: error.problem?.detail ?? t('not-read') });
+const faultOf = error => ({ error: error.problem?.detail ?? t('not-read'), isTransient: true });
 
 /** The node logs each refusal, so such a read is repeated only when the user opens the view again. */
 const isFinal = error => /^(NOPERM|ERR) /.test(error ?? '');
+
+const TRANSIENT = /^(CLUSTERDOWN|TRYAGAIN|LOADING|NOTAPPLIED) /;
+const schemaOf = ({ type, fields }) => JSON.stringify([type, fields.map(({ path, name, kind }) => [path, name, kind])]);
 
 /** Returns the address of the view, with the chosen index and its query. */
 export const searchAddress = (id = chosen) =>
@@ -37,7 +42,8 @@ export const searchAddress = (id = chosen) =>
 export const searchCommand = () => hits?.command ?? EXAMPLE;
 
 /** Drops all answers, because they were for other rights. */
-export function forgetIndexes() {
+export function forgetIndexes(rights) {
+  mayCreate = rights.write.length > 0;
   [names, listFault, infos, chosen, hits] = [null, '', new Map(), null, null];
   asked++;
 }
@@ -45,7 +51,8 @@ export function forgetIndexes() {
 /** Shows the index and the query that the address names. Results that fit them stay. */
 export async function enterSearch() {
   if (byId('search').hidden) return;
-  const named = /&index=((?:[\w.~-]|%[\dA-F]{2})*)/.exec(location.hash)?.[1] ?? chosen;
+  const [, index] = /&index=([^&]*)/.exec(location.hash) ?? [];
+  const named = index === undefined ? chosen : idOfAddress(index);
   const typed = new URLSearchParams(location.hash).get('query') ?? '';
   if (named !== chosen || typed !== query) [chosen, query, order, hits, byId('query').value] = [named, typed, null, null, typed];
   listFault = '';
@@ -70,8 +77,17 @@ export async function lookAtIndexes() {
   const commands = due.map(id => ['FT.INFO', jsonOf(id)]);
   const replies = due.length > 0 ? await pipeline(0, commands).catch(error => due.map(() => faultOf(error))) : [];
   due.forEach((id, at) => mine.set(id, { ...(replies[at].error ? replies[at] : infoOf(replies[at])), readAt: performance.now() }));
-  if (!hits && infos.get(chosen)?.fields) find(0);
+  if (mine === infos) followIndex();
   drawIndexes();
+}
+
+/** Searches again, so that the results follow the documents. A search that was refused waits for another schema. */
+function followIndex() {
+  const info = infos.get(chosen);
+  if (!info || info.isTransient || TRANSIENT.test(info.error)) return;
+  if (!info.fields) [hits, order] = [null, null];
+  else if (!hits || hits.schema !== schemaOf(info)) find(0);
+  else if (!hits.isRunning && performance.now() > hits.dueAt) find(hits.offset, true);
 }
 
 function infoOf(reply) {
@@ -89,17 +105,22 @@ function infoOf(reply) {
   };
 }
 
-/** Joins the matches of a JSONPath. They come as a JSON array, except for the single value of a sortable field. */
+/** Joins the matches of a JSONPath, which come as a JSON array. */
 const matchesOf = value => (typeof value === 'string' && value[0] === '[' && isJson(value) ? scalarsOf(value).join(', ') : value);
 
-async function find(offset) {
+/** Reads a page of results. A repeated search shows nothing until it has its reply. */
+async function find(offset, isRepeated = false) {
   const mine = ++asked;
-  const fields = infos.get(chosen).fields.filter(field => field.kind !== 'VECTOR').slice(0, COLUMNS);
-  const isOnJson = infos.get(chosen).type === 'JSON'; // dialect 2 would return only the first match of a JSONPath
+  const info = infos.get(chosen);
+  const fields = info.fields.filter(field => field.kind !== 'VECTOR').slice(0, COLUMNS);
+  if (!fields.some(field => idOf(field.name) === order?.field)) order = null;
+  const isOnJson = info.type === 'JSON'; // dialect 2 would return only the first match of a JSONPath
+  // By its name, a sortable field returns a single value without the array, and the text [1,2] would look like two matches.
+  const returned = fields.flatMap(({ path, name }) => (isOnJson ? [path, 'AS', name] : [name]));
   const command = [
-    'FT.SEARCH', jsonOf(chosen), query || '*', 'RETURN', `${fields.length}`, ...fields.map(field => field.name),
+    'FT.SEARCH', jsonOf(chosen), query || '*', 'RETURN', `${returned.length}`, ...returned,
     ...(order ? ['SORTBY', jsonOf(order.field), order.direction] : []), 'LIMIT', `${offset}`, `${ROWS}`, 'DIALECT', isOnJson ? '3' : '2'];
-  const page = hits = { ...hits, command, isRunning: true };
+  const page = hits = { ...hits, command, schema: schemaOf(info), isRunning: true, isAwaited: !isRepeated };
   drawIndexes();
   const began = performance.now();
   const [reply] = await pipeline(0, [command]).catch(error => [faultOf(error)]);
@@ -107,7 +128,14 @@ async function find(offset) {
   const [total, ...found] = reply.error ? [] : reply;
   const rows = (fields.length > 0 ? pairsOf(found) : found.map(key => [key])).map(([key, list]) =>
     ({ key, values: new Map(pairsOf(list ?? []).map(([name, value]) => [idOf(name), isOnJson ? matchesOf(value) : value])) }));
-  hits = { command, fields, offset, rows, total: Number(total), milliseconds: performance.now() - began, error: reply.error };
+  if (offset > 0 && total <= offset) return find(0, isRepeated);
+  const took = performance.now() - began;
+  const isRefused = reply.error && !reply.isTransient && !TRANSIENT.test(reply.error);
+  hits = {
+    command, fields, offset, rows, total: Number(total), error: reply.error, schema: page.schema,
+    milliseconds: isRepeated ? page.milliseconds : took, // a screen reader would read each new time aloud
+    dueAt: isRefused ? Infinity : performance.now() + REST * took,
+  };
   drawIndexes();
 }
 
@@ -171,11 +199,12 @@ export function drawIndexes() {
   show(byId('indexes'),
     el('p', { class: 'bad', hidden: !listFault }, listFault),
     !names ? !listFault && el('p', null, t('reading'))
-      : names.length === 0 ? el('div', { class: 'empty' }, el('p', null, t('index.none')), el('p', null, prepare(t('index.create'))))
+      : names.length === 0 ? el('div', { class: 'empty' }, el('p', null, t('index.none')),
+        mayCreate && el('p', null, prepare(t('index.create'))))
         : table('index-list', t('index.all'), headsOf(['name', 'documents', 'size', 'failures', 'state']), names.map(indexRow)));
   if (info || chosen === null) show(byId('schema'), info?.fields ? schema(info) : info && el('p', { class: 'bad' }, visible(info.error)));
   show(byId('found'), hits && [
-    hits.isRunning ? t('index.searching') : hits.error ? el('span', { class: 'bad' }, visible(hits.error))
+    hits.isAwaited ? t('index.searching') : hits.error ? el('span', { class: 'bad' }, visible(hits.error))
       : t('index.found', { n: hits.total, milliseconds: hits.milliseconds })]);
   show(byId('to-console'), hits && prepare(t('index.console')));
   show(byId('hits'), hits?.total > 0 && results(hits));
@@ -197,6 +226,8 @@ byId('unlisted').addEventListener('submit', event => {
 byId('hits').addEventListener('click', ({ target }) => {
   const { sort, offset } = target.dataset;
   if (target.ariaDisabled || (sort ?? offset) === undefined || !infos.get(chosen)?.fields) return;
-  if (sort !== undefined) order = { field: sort, direction: order?.field === sort && order.direction === 'ASC' ? 'DESC' : 'ASC' };
+  if (sort !== undefined) {
+    order = order?.field !== sort ? { field: sort, direction: 'ASC' } : order.direction === 'ASC' ? { ...order, direction: 'DESC' } : null;
+  }
   find(Number(offset ?? 0));
 });

@@ -1,9 +1,10 @@
 // Draws a page of a collection's items as a table.
 
 import { el } from './dom.js';
-import { whyNotEditable } from './editor.js';
+import { isTooLarge } from './editor.js';
+import { isEditable } from './itemwrites.js';
 import { DOCUMENT } from './json.js';
-import { bytesAsText, idOf, visible } from './keytext.js';
+import { bytesAsText, idOf, nameOf, visible } from './keytext.js';
 import { bytes, duration, number, t } from './text.js';
 
 const CELL = 160; // characters; a button shows the rest
@@ -12,22 +13,32 @@ const FIELDS = 12; // of a stream's entry; the line for curl reads all
 /** The columns of each type. All but the index are properties of the items. */
 const columns = { hash: ['field', 'value'], list: ['index', 'value'], set: ['member'], zset: ['member', 'score'], stream: ['id', 'fields'] };
 
-/** The commands that buttons prepare in the console, without their key. Those for a new item have placeholders. */
-const commands = {
-  hash: { edit: item => ['HSET', item.field, item.value] }, // only for a value that the editor cannot show
-  list: { add: () => ['RPUSH', 'value'], edit: item => ['LSET', `${item.index}`, item.value], remove: item => ['LREM', '1', item.value] },
-  set: { add: () => ['SADD', 'member'], remove: item => ['SREM', item.member] },
-  zset: { add: () => ['ZADD', '0', 'member'], edit: item => ['ZADD', `${item.score}`, item.member], remove: item => ['ZREM', item.member] },
-  stream: { add: () => ['XADD', '*', 'field', 'value'], remove: item => ['XDEL', item.id] },
-};
+const COMPARED = 4_096; // characters; longer items of a list are not sent back to find out whether another one has moved
 
-/** Returns the command to 'add' an item to a key, or to 'edit' or 'remove' the one in a row of the result. */
-export const commandOf = (key, { type, items, place }, verb, row) =>
-  commands[type][verb](items && { index: place.offset + row, ...items[row] }).toSpliced(1, 0, key);
+/** Returns the text that marks an item's cell, for the editor. The index of a list's item is not enough, because a pop moves it. */
+const markOf = (type, item, index) =>
+  (type === 'list' ? `${index}-${idOf(item.value).slice(0, CELL)}` : idOf(item.field ?? item.member ?? item.id));
 
-/** Draws the button that changes a hash's field in place, or else prepares a command. */
-export const verbButton = (verb, isInPlace, row) => el('button',
-  { type: 'button', [isInPlace ? 'data-change' : 'data-prepare']: verb, 'data-row': row, title: !isInPlace && t('items.prepare') }, t(`verb.${verb}`));
+const valueOf = (type, item) => (type === 'zset' ? `${item.score}` : item.value ?? item.member ?? '');
+
+/**
+ * Returns the item in a row of the result, and as its base the value that is shown.
+ * The item has its type, the mark of its cell, a label, and its name as an id. That of a list has its place instead of a name.
+ */
+export function targetOf({ type, count, items, place }, row) {
+  const indexOf = at => items[at].index ?? place.offset + at;
+  const mark = markOf(type, items[row], indexOf(row));
+  const base = { value: valueOf(type, items[row]), isDocument: false };
+  if (type !== 'list') return { base, item: { type, mark, name: mark, label: shortened(nameOf(mark)) } };
+  const others = items.flatMap(({ value }, at) => (at === row || (value.base64 ?? value).length > COMPARED ? [] : [indexOf(at), value]));
+  const label = `${indexOf(row)}: ${shortened(nameOf(idOf(base.value)))}`;
+  return { base, item: { type, mark, label, place: { index: indexOf(row), count, others } } };
+}
+
+const shortened = text => (text.length > CELL ? `${text.slice(0, CELL).toWellFormed()}…` : text);
+
+/** Draws the button to 'add' an item, or to 'edit' or 'remove' the one in a row. */
+export const verbButton = (verb, row) => el('button', { type: 'button', 'data-change': verb, 'data-row': row }, t(`verb.${verb}`));
 
 let cut = []; // the whole contents of the drawn cells that were too long
 
@@ -40,13 +51,12 @@ export const contentOf = at => cut[at];
 /** Draws the items of a result, and the buttons that lead to other pages. */
 export function itemTable({ type, count, items, next, place, searched }, name, isGone, mayWrite) {
   cut = [];
-  if (!items) return el('p', null, t('items.no-url'));
   if (count === 0) return el('p', null, t('items.none'));
   const turn = (to, isPossible) => el('button', { type: 'button', 'data-page': to, 'aria-disabled': !isPossible && 'true' }, t(`page.${to}`));
-  const buttons = row => ['edit', 'remove'].filter(verb => type === 'hash' || commands[type][verb]).map(verb =>
-    verbButton(verb, type === 'hash' && !(verb === 'edit' && whyNotEditable(items[row].value)), row));
-  const cell = (column, item, at) => el('td', { class: column, 'data-field': type === 'hash' && column === 'value' && idOf(item.field) },
-    cellOf(column, item, item.index ?? place.offset + at));
+  const buttons = row =>
+    [isEditable(type) && !isTooLarge(valueOf(type, items[row])) && verbButton('edit', row), verbButton('remove', row)];
+  const cell = (column, item, at, index = item.index ?? place.offset + at) =>
+    el('td', { class: column, 'data-field': column === columns[type].at(-1) && markOf(type, item, index) }, cellOf(column, item, index));
   const isFiltered = searched !== undefined;
   return [
     // The id differs from page to page, so that another page begins at its top.

@@ -1,5 +1,6 @@
 // Keys are bytes. The page names each by its percent-encoded form, in which every key has exactly one spelling.
 
+import { application } from './api.js';
 import { database, inDatabase } from './database.js';
 
 const encoder = new TextEncoder();
@@ -14,6 +15,10 @@ const idOfBytes = raw => raw.replace(/[^\w.~-]/g, char => `%${hex(char.charCodeA
 /** Returns the id of a key or value as JSON has it: a string, or {"base64":"…"}. */
 export const idOf = json => (typeof json === 'string' ? escapeMore(encodeURIComponent(json.toWellFormed())) : idOfBytes(atob(json.base64)));
 
+/** Returns the id of a part of an address. A person may have typed it with other escapes, or with none. */
+export const idOfAddress = text => text.split(/%([\da-f]{2})/i)
+  .map((part, at) => (at % 2 === 0 ? idOf(part) : idOfBytes(String.fromCharCode(parseInt(part, 16))))).join('');
+
 /** Returns the bytes of an id. */
 export function bytesOf(id) {
   return Uint8Array.from(id.match(/%..|[^%]/g) ?? [], part => (part[0] === '%' ? parseInt(part.slice(1), 16) : part.charCodeAt(0)));
@@ -24,7 +29,7 @@ export function jsonOf(id) {
   try {
     return decodeURIComponent(id);
   } catch {
-    return { base64: btoa(String.fromCharCode(...bytesOf(id))) };
+    return { base64: btoa(Array.from(bytesOf(id), byte => String.fromCharCode(byte)).join('')) };
   }
 }
 
@@ -99,14 +104,29 @@ function urlOf(id, query = '') {
   return quote(`${server()}/key/${isRelative ? id : path}${query}${inDatabase(query ? '&' : '?')}`);
 }
 
+const MOST_BYTES = 2_048; // of a name over HTTP
+const MOST_BYTES_OUTSIDE_0 = 2_039; // the prefix of another database counts, too
+const fits = (id, most) => id.length <= most || (id.length <= 3 * most && bytesOf(id).length <= most);
+
+/** Returns the beginning of a prefix that is short enough for a request. */
+export const askablePrefix = id => (fits(id, MOST_BYTES_OUTSIDE_0) ? id : id.match(/%..|[^%]/g).slice(0, MOST_BYTES_OUTSIDE_0).join(''));
+
+/** Returns true if a batch can name the key. */
+export const fitsBatch = (id, db = database()) => db === 0 && id !== '' && fits(id, MOST_BYTES);
+
 /** Returns true if a URL can name the key. */
-export const hasUrl = id => id !== '' && id !== '.' && id !== '..' && !id.includes('%00');
+export const hasUrl = (id, db = database()) =>
+  !['', '.', '..'].includes(id) && !id.includes('%00') && fits(id, db ? MOST_BYTES_OUTSIDE_0 : MOST_BYTES);
 
-/** Returns true if HTTP can read the key. A batch names any key, but only in database 0. */
-export const mayRead = id => hasUrl(id) || database() === 0;
+/** Returns true if the key API can name the key, so that there are lines for curl. */
+export const hasLines = id => hasUrl(id) || fitsBatch(id);
 
-/** Returns the option with which curl logs in: the file that the user got, or a name whose password curl asks for. */
-export const loginOf = rights => (rights?.isOpen || !rights?.token ? '' : rights.token === 'requirepass' ? '-u default ' : `-K ${rights.name}.curl `);
+/** Returns the options with which curl logs in: the file that the user got, or a name whose password curl asks for. */
+export function loginOf(rights) {
+  const isPassword = rights?.token === 'requirepass' || rights?.token === 'application';
+  const login = !rights?.token ? '' : isPassword ? `-u ${quote(rights.name)} ` : `-K ${quote(`${rights.name}.curl`)} `;
+  return application ? `${login}-H ${quote(`Gache-Application: ${application}`)} ` : login;
+}
 
 /** Returns the line that sends a command about a key that no URL can name. */
 function curlBatch(id, rights, op, more) {

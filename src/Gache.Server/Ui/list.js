@@ -1,11 +1,13 @@
 // The list of keys with a prefix, in folders that end at '/' and ':'. It reads page by page, and then follows the changes.
 
-import { ask } from './api.js';
+import { ask, isFinal } from './api.js';
 import { copyButton } from './copy.js';
 import { addressOf, database, hasOthers, inDatabase } from './database.js';
 import { byId, el, show } from './dom.js';
 import { DOCUMENT } from './json.js';
-import { curlRead, curlReadItems, folderEnd, foldersOf, idOf, loginOf, mayRead, nameOf, server, shortName } from './keytext.js';
+import {
+  askablePrefix, curlRead, curlReadItems, folderEnd, foldersOf, hasLines, idOf, loginOf, nameOf, server, shortName,
+} from './keytext.js';
 import { paced } from './pace.js';
 import { matcherOf } from './search.js';
 import { measure } from './sizes.js';
@@ -102,10 +104,11 @@ async function read(most) {
   try {
     while (count < most && cursor !== null) {
       const place = cursor ? `&cursor=${encodeURIComponent(cursor)}` : '';
-      const page = await (await ask(`/keys?limit=${PAGE}&prefix=${prefix}${inDatabase('&')}${place}`, { signal: mine.signal })).json();
+      const path = `/keys?limit=${PAGE}&prefix=${askablePrefix(prefix)}${inDatabase('&')}${place}`;
+      const page = await (await ask(path, { signal: mine.signal })).json();
       if (reading !== mine) return;
       tellPlace(page.watch);
-      const wanted = page.keys.map(one => ({ ...one, id: idOf(one.key) })).filter(({ id, type }) => hasType(type) && (!search.pattern || hasName(id)));
+      const wanted = page.keys.map(one => ({ ...one, id: idOf(one.key) })).filter(({ id, type }) => hasType(type) && hasName(id));
       searched += page.keys.length;
       count += wanted.length + (page.keys.length - wanted.length) / SKIPPED;
       add(wanted.filter(({ id, revision }) => !(gone.get(id) > revision)));
@@ -128,7 +131,7 @@ async function read(most) {
       return read(most - count);
     }
     cursor = isAgain ? null : here ?? cursor;
-    if (!isAgain) retry = setTimeout(() => read(most - count), RETRY);
+    if (!isAgain && !isFinal(error)) retry = setTimeout(() => read(most - count), RETRY);
   }
   reading = null;
   if (cursor === null && gap) retry = setTimeout(readGap, RETRY);
@@ -235,7 +238,8 @@ function draw() {
     foldersOf(prefix).map((folder, at, all) =>
       el('a', { href: addressOf(database(), folder), 'data-prefix': folder }, nameOf(folder.slice((all[at - 1] ?? '').length)))));
   show(byId('count'),
-    !isAllowed ? t('choose-prefix') : isWhole ? t('count', { n: keys.size }) : t(search.pattern || search.type ? 'count.searched' : 'count.some', { n: keys.size, searched }),
+    !isAllowed ? t('choose-prefix') : isWhole ? t('count', { n: keys.size })
+      : (searched > 0 || !fault) && t(search.pattern || search.type ? 'count.searched' : 'count.some', { n: keys.size, searched }),
     isAllowed && cursor !== null && (reading ? el('button', { type: 'button', 'data-do': 'stop' }, t('stop')) : el('button', { type: 'button', 'data-do': 'read-on' }, t('read-on'))),
     fault && el('span', { class: 'bad' }, fault));
 
@@ -278,9 +282,9 @@ function keyRow({ id, type, count, size, expiresAt }) {
   const left = expiresAt - performance.now();
   const name = shortName(id, prefix);
   return el('li', { class: id === open && 'open' },
-    el('button', { type: 'button', class: 'key', 'data-key': id, 'aria-current': id === open && 'true' }, name),
+    el('button', { type: 'button', class: 'key', 'data-key': id, 'aria-current': id === open && 'true' }, name || el('i', null, t('items.empty'))),
     el('span', { class: 'type' }, t(`type.${type ?? 'string'}`)),
     el('span', { class: 'length' }, isCollection ? t(`size.${type}`, { n: count }) : length !== undefined && bytes(length)),
     el('span', { class: 'ttl' }, expiresAt && (left === Infinity ? '–' : duration(left))),
-    mayRead(id) && copyButton((isCollection ? curlReadItems : curlRead)(id, rights), 'curl', t('copy.read', { key: name })));
+    hasLines(id) && copyButton((isCollection ? curlReadItems : curlRead)(id, rights), 'curl', t('copy.read', { key: name })));
 }

@@ -1,25 +1,25 @@
 // Starts the page, asks the node again and again, and acts on clicks and keys.
 
 import { ask, askRights, send, token } from './api.js';
-import { isWatched, redrawChanges, resume, watch, watchFrom } from './changes.js';
+import { redrawChanges, resume, watch, watchFrom } from './changes.js';
 import { drawCharts, sample } from './charts.js';
-import { lookAtApps } from './apps.js';
+import { drawApps, forgetApps, lookAtApps, lookAtUsage, shownApp } from './apps.js';
 import { drawCluster } from './cluster.js';
 import { adviceList, commandsFor } from './commands.js';
 import { drawConsole, enterConsole, prepare } from './console.js';
 import { copyOf } from './copy.js';
-import { addressOf, chooseDatabase, database, drawDatabases, noteDatabases } from './database.js';
+import { addressOf, chooseDatabase, database, databasesIn, drawDatabases, noteDatabases } from './database.js';
 import { byId, el, show } from './dom.js';
 import { afterEdit, beginEdit, drawEditor, enterEditor, leaveEditor } from './editor.js';
 import { judge } from './health.js';
 import { drawIndexes, enterSearch, forgetIndexes, lookAtIndexes, searchAddress, searchCommand } from './indexes.js';
-import { foldersOf } from './keytext.js';
+import { foldersOf, idOfAddress } from './keytext.js';
 import { follow, list, mark, mayList, readOn, redrawList, showMore, stop, tickList } from './list.js';
 import { parseSearch, searchText, TYPES } from './search.js';
 import { changeLanguage, languageNow, t } from './text.js';
 import { drawTop, forgetTop, lookAtTop, pauseTop, resizeTop } from './top.js';
 import {
-  askChange, changeField, chooseMode, chooseOrder, editValue, followValue, itemCommand, openItem, openKey, openValue, readValue,
+  askChange, changeItem, checkValue, chooseMode, chooseOrder, editValue, followValue, openItem, openKey, openValue, readValue,
   refreshValue, showWhole, tick, turnPage,
 } from './value.js';
 import { consoleAddress, drawViews } from './views.js';
@@ -27,7 +27,7 @@ import { consoleAddress, drawViews } from './views.js';
 const LOOK = 800; // milliseconds between two questions about health
 const MOVES = 2_000;
 const ALARMS = 2_000;
-const UNWATCHED = 2_000; // between two reads of an open key that is not among those that are listed
+const OPEN_KEY = 2_000; // between two reads of its revision and TTL
 const NEXT_NODE = 1_000; // so that large clusters cost no more
 const PATIENCE = 4_000; // a node that takes longer counts as silent; one that has ended refuses at once
 
@@ -115,6 +115,12 @@ async function lookAtAlarms() {
   draw();
 }
 
+/** Samples this node for the charts, and learns which databases have keys. An application has its own. */
+async function lookAtFigures() {
+  const metrics = state.rights.observe ? await sample(ownLeader()) : '';
+  if (noteDatabases(shownApp() ? await lookAtUsage() : databasesIn(metrics))) redrawList();
+}
+
 /** Finds out what the user may do, and shows that. */
 async function logIn() {
   const asked = token.value;
@@ -144,8 +150,10 @@ async function logIn() {
   enterEditor(state.rights.name ?? '');
   byId('create').hidden = state.rights.write.length === 0;
   byId('metrics').hidden = !state.rights.observe || !isStranger() && !state.rights.isOpen; // a link carries no token
+  forgetApps(state.rights);
+  noteDatabases([]);
   forgetTop();
-  forgetIndexes();
+  forgetIndexes(state.rights);
   drawToken();
   restore(true);
 }
@@ -200,33 +208,33 @@ function remember(address = keysAddress()) {
 
 /** Shows what the address names. Behind another view the keys stay as they are, unless the database or the rights have changed. */
 function restore(hasNewRights = false) {
-  const form = /^#prefix=([^&]*)(?:&db=\d+)?(&match=[^&]*)?(?:&type=([\w-]+))?(?:&key=(.+))?$/;
   const db = Number(/&db=(\d+)/.exec(location.hash)?.[1] ?? 0);
   const behind = db === database() && location.hash ? keysAddress() : addressOf(db, '');
-  const [address, start, match, type, named] = form.exec(location.hash) ?? form.exec(behind);
-  if (hasNewRights || address !== keysAddress()) {
-    search.type = TYPES.includes(type) ? type : '';
+  const address = location.hash.startsWith('#prefix=') ? location.hash : behind;
+  const parts = new URLSearchParams(address.slice(1));
+  const [start, named] = ['prefix', 'key'].map(name => new RegExp(`[#&]${name}=([^&]*)`).exec(address)).map(one => one && idOfAddress(one[1]));
+  const wanted = { pattern: parts.get('match') ?? '', type: TYPES.find(type => type === parts.get('type')) ?? '' };
+  if (hasNewRights || addressOf(db, start, named, wanted) !== keysAddress()) {
+    search.type = wanted.type;
     chooseDatabase(db);
-    const key = state.rights.read.length > 0 ? named ?? null : null;
+    const key = state.rights.read.length > 0 ? named : null;
     leaveEditor();
     openValue(key, state.rights);
-    go(start, new URLSearchParams(match).get('match') ?? '');
+    go(start, wanted.pattern);
     mark(key);
-  } else if (named && byId('keys').hidden) {
-    readValue(); // the console may have changed a filtered collection
   }
   showView();
   drawConsole();
   enterSearch();
 }
 
-afterEdit((saved, field) => {
+afterEdit((saved, item) => {
   if (saved?.db === database() && !byId('keys').hidden) {
     if (!saved.id.startsWith(prefix)) go(foldersOf(saved.id).at(-1) ?? '');
-    if (field !== undefined && saved.id === openKey()) readValue(); // the page and the filter stay
+    if (item && saved.id === openKey()) readValue(); // the page and the filter stay
     else openOne(saved.id);
   }
-  (document.querySelector(`[data-field="${field}"] + td button`) ?? byId(openKey() === null ? 'create' : 'value')).focus();
+  (document.querySelector(`[data-field="${item?.mark}"] + td button`) ?? byId(openKey() === null ? 'create' : 'value')).focus();
   show(byId('said'), saved && t('saved'));
   setTimeout(() => show(byId('said')), 1_500);
 });
@@ -242,7 +250,7 @@ async function openOne(id) {
   mark(id);
   remember();
   await reading;
-  if (id && id === openKey()) byId('value').scrollIntoView({ block: 'nearest' }); // it may be below the list, or reach beyond the screen
+  if (id !== null && id === openKey()) byId('value').scrollIntoView({ block: 'nearest' }); // it may be below the list, or reach beyond the screen
 }
 
 function draw() {
@@ -252,7 +260,7 @@ function draw() {
   const { level, text, advice, told } = verdict;
   byId('health').className = level;
   if (byId('sentence').textContent !== text) byId('sentence').textContent = text;
-  document.title = `${level === 'good' ? '' : '⚠ '}gache ${place}`;
+  document.title = `${level === 'good' ? '' : '⚠ '}gache ${shownApp() ? `${shownApp()} ` : ''}${place}`;
   show(byId('advice'), advice.length > 0 && adviceList(advice), told.length > 0 && el('div', { class: 'told' }, el('p', null, t('told')), el('ul', { lang: 'en' }, told.map(line => el('li', null, line)))));
   if (!state.shards) return;
   drawCluster({ shards: state.shards, moves: state.moves, place: state.self, oldSince: state.isSilent && state.heardAt });
@@ -273,6 +281,7 @@ function drawWords() {
   show(byId('type'), ['', ...TYPES].map(value => el('option', { value }, t(`type.${value || 'any'}`))));
   drawConsole();
   drawEditor();
+  drawApps();
   drawTop();
   drawIndexes();
   redrawChanges();
@@ -316,21 +325,18 @@ let opener = null; // the button that has opened the key, until it loses the foc
 document.addEventListener('click', event => {
   const target = event.target.closest('button, a');
   if (!target) return;
-  const { copy, key, mode, page, item, view, row, change, prepare: verb, prefix: start, do: action } = target.dataset;
+  const { copy, key, mode, page, item, view, row, change, prefix: start, do: action } = target.dataset;
   opener = key === undefined ? null : target;
   if (copy !== undefined) copyOf(target);
   else if (key !== undefined) openOne(key);
   else if (!view && target.hash?.includes('&key=')) setTimeout(() => byId('value').focus()); // the link's view is hidden then
-  else if (change) changeField(change, Number(row));
+  else if (change) changeItem(change, Number(row));
   else if (view === 'console') setTimeout(() => byId('line').focus()); // after the browser has followed the link
   else if (mode) chooseMode(mode);
   else if (page) turnPage(page);
   else if (item) openItem(Number(item));
   else if (action) actions[action]();
-  else if (verb) {
-    remember(consoleAddress());
-    prepare(itemCommand(verb, Number(row)));
-  } else if (start !== undefined) {
+  else if (start !== undefined) {
     event.preventDefault();
     go(start);
     remember();
@@ -402,10 +408,10 @@ await enter();
 repeat(LOOK, look);
 repeat(() => Math.max(MOVES, (state.shards?.length ?? 0) * 50), lookAtMoves); // this question goes to all shards
 repeat(() => Math.max(ALARMS, (state.shards?.length ?? 0) * 150), lookAtAlarms); // this one goes to all nodes
-repeat(UNWATCHED, async () => openKey() !== null && !isWatched(openKey()) && refreshValue());
+repeat(OPEN_KEY, checkValue);
 repeat(() => (isFirstRound ? 50 : NEXT_NODE), lookAtNode);
-repeat(2_000, async () => state.rights.observe && noteDatabases(await sample(ownLeader())) && redrawList());
-repeat(5_000, async () => byId('cluster').hidden || lookAtApps(state.rights.observe));
+repeat(2_000, lookAtFigures);
+repeat(2_500, lookAtApps);
 repeat(2_000, lookAtTop);
 repeat(2_000, lookAtIndexes);
 setInterval(tick, 1_000);

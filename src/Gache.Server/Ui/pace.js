@@ -11,8 +11,10 @@ export function paced(pauseMilliseconds, act) {
     try {
       while (isWanted) {
         isWanted = false;
+        const began = performance.now();
         await act();
-        await new Promise(next => setTimeout(next, pauseMilliseconds));
+        const pause = Math.max(pauseMilliseconds, performance.now() - began); // a slow act takes at most half of the time
+        await new Promise(next => setTimeout(next, pause));
       }
     } finally {
       isBusy = false;

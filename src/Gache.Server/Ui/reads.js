@@ -1,10 +1,11 @@
 // Reads one key: a string or document with its value, or a collection with one page of its items.
 
 import { ask, refusalOf, Refused, send } from './api.js';
+import { readPageByCommands, readTtl } from './commandreads.js';
 import { database, inDatabase } from './database.js';
 import { DOCUMENT } from './json.js';
-import { bytesAsText, hasUrl, jsonOf } from './keytext.js';
-import { pipeline } from './redis.js';
+import { bytesAsText, fitsBatch, hasUrl, jsonOf } from './keytext.js';
+import { run } from './redis.js';
 import { readGroups, readNewest } from './streams.js';
 
 const ITEMS = 50; // on a page
@@ -27,28 +28,27 @@ const isText = type => !type || type === 'string' || type === DOCUMENT;
  * @param wantsNewest is true to read a stream from its end.
  */
 export async function readKey(id, place, last, wantsNewest) {
-  if (database() === 0 && (!last?.type || !hasUrl(id))) {
+  if (fitsBatch(id) && !last?.type) {
     const told = await readWhole(id);
-    if (!told.type || !hasUrl(id)) return told;
+    if (!told.type) return told;
   }
-  const [page, facts] = await Promise.all([wantsNewest ? readFromEnd(id, place, last) : readPage(id, place), readFacts(id)]);
+  const facts = await readFacts(id); // first, so that the items are never older than the revision
+  const page = await (wantsNewest ? readFromEnd(id, place, last) : readPage(id, place));
   if (page.type === 'stream') Object.assign(page, await readGroups(id));
   if (!isText(page.type)) return { ...page, ...facts };
-  return database() === 0 ? readWhole(id) : { ...textIn(page), ...facts };
+  return fitsBatch(id) ? readWhole(id) : { ...textIn(page), ...facts };
 }
 
 const textIn = ({ type, items }) => (isText(type) ? { value: items[0].value, isDocument: type === DOCUMENT } : { type });
 
-/** Returns value and isDocument of a key in any database, and in database 0 its revision. A collection has only its type. */
-export const readText = async (db, id) =>
-  (db === 0 ? readWhole(id) : textIn(await (await ask(`/key/${id}?format=json&limit=1&db=${db}`, {}, TIMEOUT)).json()));
-
-/** Returns a hash's field as readText returns a string; null if there is none. A key of another type has no value. */
-export async function readField(db, id, field) {
-  const [value] = await pipeline(db, [['HGET', jsonOf(id), jsonOf(field)]]);
-  if (value?.error?.startsWith('WRONGTYPE')) return {};
-  if (value?.error) throw new Refused(400, { detail: value.error });
-  return value === null ? null : { value, isDocument: false };
+/** Returns value and isDocument of a key in any database, and its revision if a batch can read it. A collection has no value. */
+export async function readText(db, id) {
+  if (fitsBatch(id, db)) return readWhole(id);
+  const type = await run(db, ['TYPE', jsonOf(id)]);
+  if (type !== 'none' && !isText(type)) return { type };
+  const value = type === 'none' ? null : await run(db, [type === DOCUMENT ? 'JSON.GET' : 'GET', jsonOf(id)]);
+  if (value === null) throw new Refused(404, { code: 'key-not-found' });
+  return { value, isDocument: type === DOCUMENT };
 }
 
 async function readWhole(id) {
@@ -68,14 +68,19 @@ async function readFromEnd(id, place, last) {
 
 /** Reads a page. It is the first one if the collection has become too short for the place, or has another type. */
 async function readPage(id, place, limit = ITEMS) {
-  const cursor = place.cursor === null ? '' : `&cursor=${encodeURIComponent(place.cursor)}`;
+  const { cursor } = place;
   try {
-    const page = await (await ask(`/key/${id}?format=json&limit=${limit}${inDatabase('&')}${cursor}`, {}, TIMEOUT)).json();
+    const page = await (hasUrl(id) ? readPageByUrl : readPageByCommands)(id, cursor, limit);
     if (!cursor || page.items.length > 0 || page.next) return { ...page, place };
   } catch (error) {
     if (!cursor || error.code !== 'parameter-malformed') throw error;
   }
   return readPage(id, FIRST_PAGE, limit);
+}
+
+async function readPageByUrl(id, cursor, limit) {
+  const from = cursor ? `&cursor=${encodeURIComponent(cursor)}` : '';
+  return (await ask(`/key/${id}?format=json&limit=${limit}${inDatabase('&')}${from}`, {}, TIMEOUT)).json();
 }
 
 function contains(part, text) {
@@ -90,6 +95,7 @@ function contains(part, text) {
  * @param isWanted returns false once the user has asked for something else.
  */
 export async function readMatches(id, place, text, isWanted) {
+  const facts = await readFacts(id);
   const items = [];
   let rest = place;
   for (let batches = 1; ; batches++) {
@@ -103,12 +109,13 @@ export async function readMatches(id, place, text, isWanted) {
     }
     rest = at < page.items.length ? { cursor, offset, skipped: at } : page.next && { cursor: page.next, offset: offset + at };
     if (rest && items.length < ITEMS && batches < SEARCHED / BATCH && isWanted()) continue;
-    return { ...page, ...await readFacts(id), items, place, rest, next: Boolean(rest), searched: offset + at };
+    return { ...page, ...facts, items, place, rest, next: Boolean(rest), searched: offset + at };
   }
 }
 
 /** Reads what a page does not have. The condition fails for every key that exists, so the node sends only headers. */
-async function readFacts(id) {
+export async function readFacts(id) {
+  if (!hasUrl(id)) return readTtl(database(), id);
   const headers = { 'If-None-Match': '*', 'Gache-Routing': 'proxy' };
   const answer = await send(`/key/${id}${inDatabase('?')}`, { headers, signal: AbortSignal.timeout(TIMEOUT) });
   if (answer.status !== 304) throw await refusalOf(answer);

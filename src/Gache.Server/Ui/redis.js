@@ -4,6 +4,7 @@ import { refusalOf, Refused, send } from './api.js';
 import { bytes, t } from './text.js';
 
 const MOST_BYTES = 16 << 20; // of an answer
+const TRANSIENT = new Set(['CLUSTERDOWN', 'TRYAGAIN', 'LOADING', 'NOTAPPLIED', 'BUSY', 'WRONGTYPE']); // the next read learns the new type
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 let sent = 0;
@@ -30,6 +31,17 @@ export async function call(db, command, signal) {
   return selected?.error ? selected : (await pipeline(db, [command], signal))[0];
 }
 
+/** Returns a reply, or throws its error as the HTTP API would describe it. */
+export function checked(reply) {
+  if (!reply?.error) return reply;
+  const [code] = reply.error.split(' ');
+  const outcome = /^(UNKNOWN )?ERR outcome unknown/.test(reply.error) ? 'unknown' : 'not-applied';
+  throw new Refused(400, { code, detail: reply.error, outcome, retryable: outcome === 'unknown' || TRANSIENT.has(code) });
+}
+
+/** Returns the reply to one command, or throws its error. */
+export const run = async (db, command) => checked(await call(db, command));
+
 /** Turns a flat list of names and values into pairs. */
 export const pairsOf = list => Array.from({ length: list.length / 2 }, (_, at) => [list[2 * at], list[2 * at + 1]]);
 
@@ -41,7 +53,7 @@ async function textOf(answer) {
     text += value;
   }
   await reader.cancel();
-  throw new Refused(200, { detail: t('console.large', { size: bytes(MOST_BYTES) }) });
+  throw new Refused(200, { code: 'too-large', retryable: false, detail: t('console.large', { size: bytes(MOST_BYTES) }) });
 }
 
 function decode(name, value, context) {

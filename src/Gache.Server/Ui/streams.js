@@ -7,6 +7,10 @@ import { pairsOf, pipeline } from './redis.js';
 const GROUPS = 50;
 const PENDING = 10; // of each group
 
+/** Returns the entries of a reply as the HTTP API has them. */
+export const itemsOfEntries = entries =>
+  entries.map(([id, list]) => ({ id, fields: pairsOf(list).map(([field, value]) => ({ field, value })) }));
+
 /** Returns a page, the newest entry first. Returns null if the key is no stream, or if the commands fail. */
 export async function readNewest(id, place, most) {
   const end = place.cursor === null ? '+' : `(${place.cursor}`;
@@ -14,7 +18,7 @@ export async function readNewest(id, place, most) {
     .catch(error => (error.status < 500 ? [] : Promise.reject(error)));
   if (!Array.isArray(entries) || count.error) return null;
   if (entries.length === 0 && place.before) return readNewest(id, { cursor: null, offset: 0, before: null }, most); // it was trimmed
-  const items = entries.slice(0, most).map(([entry, list]) => ({ id: entry, fields: pairsOf(list).map(([field, value]) => ({ field, value })) }));
+  const items = itemsOfEntries(entries.slice(0, most));
   return { type: 'stream', isNewestFirst: true, count: Number(count), items, next: entries.length > most ? items.at(-1).id : null, place };
 }
 

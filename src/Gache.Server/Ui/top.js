@@ -1,6 +1,7 @@
 // Hot and large keys, slow commands and clients of the whole cluster. The nodes sample only while this view is on the screen.
 
-import { ask } from './api.js';
+import { ask, isFinal } from './api.js';
+import { appLink, shownApp } from './apps.js';
 import { addressOf } from './database.js';
 import { byId, el, show } from './dom.js';
 import { summaryOf } from './items.js';
@@ -15,6 +16,7 @@ let fault = '';
 let rows = FEW;
 let isSeen = false;
 let isPaused = false;
+let isRefused = false;
 let asked = 0;
 
 new IntersectionObserver(changes => {
@@ -24,17 +26,18 @@ new IntersectionObserver(changes => {
 
 /** Asks for the figures, if somebody sees them. */
 export async function lookAtTop() {
-  if (!isSeen || isPaused) return;
+  if (!isSeen || isPaused || isRefused) return;
   const mine = ++asked;
   const { told, error } = await ask(`/top?limit=${MANY}`).then(answer => answer.json()).then(told => ({ told }), error => ({ error }));
   if (mine !== asked || isPaused) return;
+  isRefused = Boolean(error) && isFinal(error);
   [report, fault] = told ? [told, ''] : [report, error.problem?.detail ?? t('not-read')];
   drawTop();
 }
 
 /** Drops the figures, because they were for other rights. */
 export function forgetTop() {
-  [report, fault, isPaused] = [null, '', false];
+  [report, fault, isPaused, isRefused] = [null, '', false, false];
   asked++;
   drawTop();
 }
@@ -74,6 +77,8 @@ function when(iso) {
 const tables = {
   errors: [['command', 'errors', 'percent'], row => row.perSecond, row => [
     [row.command, ' ', el('span', { class: 'bad' }, row.code), note(row.text)], rate(row.perSecond), `${rate(row.percent)} %`]],
+  applications: [['application', 'keys', 'size', 'calls', 'time'], row => row.bytes, row => [
+    row.name[0] === '(' ? row.name : appLink(row.name, 'top'), number(row.keys), bytes(row.bytes), rate(row.perSecond), `${rate(row.timePercent)} %`]],
   hotKeys: [['key', 'reads', 'writes'], row => row.readsPerSecond + row.writesPerSecond, row => [keyLink(row), rate(row.readsPerSecond), rate(row.writesPerSecond)]],
   commands: [['command', 'calls', 'mean', 'max'], row => row.meanMs, row => [row.command, rate(row.perSecond), time(row.meanMs), time(row.maxMs)]],
   largeKeys: [['key', 'size'], row => row.bytes, row => [[keyLink(row), note(row.type && summaryOf(row))], bytes(row.bytes)]],
@@ -100,13 +105,15 @@ function table([name, [columns, weightOf, cellsOf]]) {
 /** Draws the section. */
 export function drawTop() {
   byId('tables').className = fault ? 'old' : '';
-  show(byId('tables'), report ? Object.entries(tables).map(table) : !fault && el('p', null, t('top.sampling')));
+  const hasApps = !shownApp() && report?.applications?.length > 0; // the other tables and the sum leave their keys out
+  const shown = Object.entries(tables).filter(([name]) => hasApps || name !== 'applications');
+  show(byId('tables'), report ? shown.map(table) : !fault && el('p', null, t('top.sampling')));
   const total = (name, value) => el('span', null, t(name), ' ', el('b', null, value));
   show(byId('totals'),
     report && el('p', { class: 'facts' },
       total('requests', rate(sum(report.nodes, 'perSecond'))), total('column.errors', rate(report.errorsPerSecond ?? 0)),
       total('top.connections', number(sum(report.nodes, 'connections'))),
-      total('keys', `${number(sum(report.databases, 'keys'))} · ${bytes(sum(report.databases, 'bytes'))}`),
+      total(hasApps ? 'top.outside' : 'keys', `${number(sum(report.databases, 'keys'))} · ${bytes(sum(report.databases, 'bytes'))}`),
       report.otherBytes > 0 && total('top.other', bytes(report.otherBytes)),
       report.coldBytes > 0 && total('cold', bytes(report.coldBytes)),
       el('span', null, t('top.window', { n: report.nodes.length, seconds: report.seconds })),

@@ -7,9 +7,11 @@ import { byId } from './dom.js';
 export const consoleAddress = (db = database()) => `#console${db ? `&db=${db}` : ''}`;
 
 /** Shows the view that the address names, or else the first one that the user may see. Some views have their own address. */
-export function drawViews({ read, write, observe }, addresses) {
+export function drawViews({ read, write, observe, app }, addresses) {
   const mayRead = read.length > 0;
-  const allowed = { keys: mayRead, search: mayRead, cluster: observe, console: observe || mayRead || write.length > 0, top: observe };
+  const allowed = {
+    keys: mayRead, search: mayRead, cluster: observe, console: observe || mayRead || write.length > 0, top: observe || Boolean(app),
+  };
   const [name] = location.hash.slice(1).split('&');
   const views = Object.keys(allowed).filter(view => allowed[view]);
   const shown = views.find(view => view === name) ?? views[0];

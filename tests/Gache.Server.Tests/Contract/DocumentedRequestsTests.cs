@@ -73,7 +73,7 @@ public sealed class DocumentedRequestsTests
     /// <summary>The fields that need a client of an old password, or a new user of an application. Their own tests check them.</summary>
     private static readonly string[] FieldsOfTeams =
     [
-        "PUT /access/{name} 200.app",
+        "PUT /access/{name} 200.app", "GET /access/me 200.app",
         .. from name in (string[])["address", "connections", "idleSeconds"]
            select $"GET /apps 200.applications[].oldPasswordUse.clients[].{name}",
     ];

@@ -12,7 +12,7 @@ namespace Gache.Server.Tests.Ui;
 /// <summary>Checks the files of <c>/ui</c>: what they weigh, what a browser may do with them, and that nothing is missing in either language.</summary>
 public sealed partial class UiPageTests
 {
-    private const int MostBytes = 87_000;
+    private const int MostBytes = 98_000;
 
     private static readonly string[] Names = [.. typeof(UiPage).Assembly.GetManifestResourceNames()
         .Where(name => name.StartsWith(UiPage.ResourcePrefix, StringComparison.Ordinal)).Select(name => name[UiPage.ResourcePrefix.Length..]).Order(StringComparer.Ordinal)];

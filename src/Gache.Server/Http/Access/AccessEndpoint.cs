@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Node.Applications;
 using Gache.Node.Json;
@@ -76,19 +77,22 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
     }
 
     /// <summary>Answers <c>/access/me</c>.</summary>
-    private static Task TellMeAsync(HttpContext context, Grant grant) => Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
+    private Task TellMeAsync(HttpContext context, Grant grant) => Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
     {
         json.WriteStartObject();
         json.WriteString("name"u8, grant.Name);
         if (grant.Token.Length > 0) json.WriteString("token"u8, grant.Token);
         if (grant.Ends is { } ends) json.WriteString("ends"u8, AccessText.TimeOf(ends));
+        if (keeper.Rules?.Document.FindApplication(grant.Application) is { } owner) json.WriteString("app"u8, owner.Name);
         AccessUser user = grant.User;
         if (user.Rules?.Rights is { } keys) // /ui looks for keys there, so the mere beginning of a glob is left out
         {
+            CommandRules commands = user.Rules.Commands;
+            bool mayWrite = AclCommand.All.Any(one => one.Categories.Contains("write") && commands.Allows(one));
             user = user with
             {
                 Read = [.. keys.Read.Where(one => keys.Allows(Commands.KeyAccess.Read, one))],
-                Write = [.. keys.Write.Where(one => keys.Allows(Commands.KeyAccess.Write, one))],
+                Write = [.. keys.Write.Where(one => mayWrite && keys.Allows(Commands.KeyAccess.Write, one))],
             };
         }
 

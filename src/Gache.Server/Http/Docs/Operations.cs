@@ -715,7 +715,7 @@ internal static class Operations
             [],
             [new(200, "the user", new Content(Json, "the user",
                 [new("name", "string", "the user's name, or 'anyone' if the client has not logged in") { IsRequired = true },
-                    new("token", "string", "the id of the token"), TokenEnds, .. RightFields, .. RuleFields]))],
+                    new("token", "string", "the id of the token"), TokenEnds, UserApplication, .. RightFields, .. RuleFields]))],
             [ParameterUnknown, PathUnknown], "-K ann.curl ADDRESS/access/me"),
         new("PUT", "/access/{name}", Rights.Admin, Apps.No, Access, "Create a user, or replace its permissions")
         {
