@@ -10,7 +10,7 @@ where dotnet >nul 2>nul || (
     echo gache: there is no "dotnet" on the PATH, so the sources are not built; starting the program that was built before 1>&2
     goto run
   )
-  echo gache: needs the .NET SDK 10, and there is no "dotnet" on the PATH; see https://dot.net/download 1>&2
+  echo gache: needs the .NET SDK 11, and there is no "dotnet" on the PATH; see https://dot.net/download 1>&2
   exit /b 127
 )
 if not exist "%root%.gache-build" mkdir "%root%.gache-build"

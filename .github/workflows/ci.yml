@@ -30,5 +30,5 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
-      - uses: mamba-org/setup-micromamba@v3 # .ci/run gets an S3 server, Redis 8 and Node.js 20 with it
+      - uses: mamba-org/setup-micromamba@v3 # .ci/run gets an S3 server, Redis 8 and Node.js 26 with it
       - run: .ci/run

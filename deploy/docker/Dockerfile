@@ -1,6 +1,6 @@
 # Built from the root of the repository: docker build -f deploy/docker/Dockerfile -t gache:0.9.0 .
 # The SDK runs on the builder's own processor and compiles for the one that the image is for (--platform linux/arm64).
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 # Without a default: the builder sets it only then.
 ARG TARGETARCH
 # An x64 builder makes native code for an x64 image, and needs a linker for that. All others compile ahead for the runtime.
@@ -14,7 +14,7 @@ RUN dotnet publish src/Programs.proj -c Release -o /app -a $TARGETARCH -p:GacheC
 RUN cp LICENSE /app/ && bash deploy/notices $([ -e /app/gache.dll ] || echo --runtime) >/app/THIRD-PARTY-NOTICES.txt
 
 # In place of Redis's image: docker build --target redis
-FROM mcr.microsoft.com/dotnet/aspnet:10.0 AS redis
+FROM mcr.microsoft.com/dotnet/aspnet:11.0 AS redis
 # Redis's volumes belong to 999. This comes first, because the package would give the user another number.
 RUN groupadd -r -o -g 999 redis && useradd -r -o -u 999 -g redis redis && mkdir -p /data && chown redis:redis /data
 RUN apt-get update && apt-get install -y --no-install-recommends redis-tools && rm -rf /var/lib/apt/lists/*
@@ -30,7 +30,7 @@ ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["redis-server"]
 
 # The last target is the default.
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/aspnet:11.0
 # A volume mounted at /data starts with its owner. Nothing else is written to, so the root file system may be read-only.
 RUN mkdir /data && chown 1654:1654 /data
 COPY --from=build /app /app

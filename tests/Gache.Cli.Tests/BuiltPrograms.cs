@@ -10,5 +10,5 @@ internal static class BuiltPrograms
     public static string Server { get; } = Built("Gache.Cli", "gache");
 
     private static string Built(string project, string program) =>
-        Path.Combine(Root, "src", project, "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net10.0", program);
+        Path.Combine(Root, "src", project, "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net11.0", program);
 }

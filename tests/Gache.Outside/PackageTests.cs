@@ -75,7 +75,7 @@ public sealed class PackageTests : IClassFixture<PackageTests.Made>
         string text = await spec.ReadToEndAsync(TestContext.Current.CancellationToken);
 
         string[] files = [.. zip.Entries.Select(entry => entry.FullName).Where(file => file.StartsWith("lib/", StringComparison.Ordinal))];
-        Assert.Equal([$"lib/net10.0/{name}.dll", $"lib/net10.0/{name}.xml"], files.Order(StringComparer.Ordinal));
+        Assert.Equal([$"lib/net11.0/{name}.dll", $"lib/net11.0/{name}.xml"], files.Order(StringComparer.Ordinal));
         Assert.Equal(needsClient ? 1 : 0, text.Split("<dependency id=\"Gache.").Length - 1);
     }
 

@@ -30,7 +30,7 @@ public sealed class BuiltProgramTests : IAsyncLifetime
     [Fact]
     public async Task It_starts_silently_after_a_change_of_SDK_locale_user_and_home()
     {
-        script.Write("tools/sdk/10.0.999/dotnet.dll", "");
+        script.Write("tools/sdk/11.0.999/dotnet.dll", "");
         script.Write("tools/no-sdk", "");
         File.SetLastWriteTimeUtc(Path.Combine(script.Folder, "src/Gache.Server/Program.cs"), DateTime.UnixEpoch);
 

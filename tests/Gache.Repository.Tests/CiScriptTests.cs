@@ -90,7 +90,7 @@ public sealed class CiScriptTests
     public async Task Warnings_of_all_projects_are_one_failure_and_the_tests_still_run()
     {
         const string Warnings = "A.cs(1,1): warning CS8602: null [src/A/A.csproj]\nB.cs(2,2): warning xUnit1051: token [tests/B/B.csproj]";
-        const string UpToDate = "src/A/obj/Debug/net10.0/A.csproj.CoreCompileInputs.cache";
+        const string UpToDate = "src/A/obj/Debug/net11.0/A.csproj.CoreCompileInputs.cache";
         using ShellScript script = Copy("cat outside\n", build: $"echo '{Warnings}'; [[ $* == *TreatWarningsAsErrors=false* ]]; exit");
         script.Write(UpToDate, "");
 

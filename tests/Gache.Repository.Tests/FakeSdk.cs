@@ -10,9 +10,9 @@ internal static class FakeSdk
     public const string Dotnet = """
         #!/bin/bash
         here=$(dirname "$(readlink -f "$0")")
-        [[ $1 == --version ]] && { [[ -e $here/no-sdk ]] && exit 145; echo 10.0.401; exit; }
+        [[ $1 == --version ]] && { [[ -e $here/no-sdk ]] && exit 145; echo 11.0.100; exit; }
         [[ $1 == --list-runtimes ]] && exit
-        [[ $1 == --list-sdks ]] && { echo '10.0.401 [/the sdks]'; exit; }
+        [[ $1 == --list-sdks ]] && { echo '11.0.100 [/the sdks]'; exit; }
         echo "$*" >>"$here/calls"
         [[ $1 == exec ]] && exit
         project=${2##*/} all=" $* "

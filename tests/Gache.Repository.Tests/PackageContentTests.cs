@@ -38,7 +38,7 @@ public sealed partial class PackageContentTests : IDisposable
         WriteLockFile("Cli", "Only.Named");
         WriteLockFile("Bench", "Build.Tool");
         script.Write("cache/own.text/1.0/own.text.nuspec", "<authors>Ann</authors>");
-        script.Write("cache/own.text/1.0/lib/net10.0/Own.Text.dll", "");
+        script.Write("cache/own.text/1.0/lib/net11.0/Own.Text.dll", "");
         script.Write("cache/own.text/1.0/LICENSE.TXT", "the licence of Ann");
         script.Write("cache/own.text/1.0/Notices/NOTICES.txt", "the notices of Ann");
         script.Write("cache/only.named/1.0/only.named.nuspec", """<license type="expression">MIT</license><copyright>Bob</copyright>""");

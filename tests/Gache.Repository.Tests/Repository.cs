@@ -8,7 +8,7 @@ internal static class Repository
     public static string Root => Clone.Root;
 
     /// <summary>The path of the server that was built with this test, in the same configuration.</summary>
-    public static string BuiltServer => Path.Combine(Root, "src/Gache.Cli/bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net10.0");
+    public static string BuiltServer => Path.Combine(Root, "src/Gache.Cli/bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net11.0");
 
     public static string Read(params string[] path) => File.ReadAllText(Path.Combine([Root, .. path]));
 

@@ -179,7 +179,7 @@ public sealed partial class StartScriptTests : IDisposable
         await process.WaitForExitAsync(Cancel);
 
         Assert.Equal(code, process.ExitCode);
-        Assert.Matches(@"SharedCompilationId=(\S+) .*\nexec /the sdks/10.0.401/.* -shutdown -pipename:\1\n$", script.Read("tools/calls"));
+        Assert.Matches(@"SharedCompilationId=(\S+) .*\nexec /the sdks/11.0.100/.* -shutdown -pipename:\1\n$", script.Read("tools/calls"));
     }
 
     [Fact]
@@ -319,7 +319,7 @@ public sealed partial class StartScriptTests : IDisposable
         (int code, _, string errors) = await script.RunAsync(Cancel);
 
         Assert.Equal(127, code);
-        Assert.Contains(".NET SDK 10", Assert.Single(errors.Trim().Split('\n')), StringComparison.Ordinal);
+        Assert.Contains(".NET SDK 11", Assert.Single(errors.Trim().Split('\n')), StringComparison.Ordinal);
     }
 
     /// <summary>Removes a build's last line, and those of a build that takes longer than a second, as on a busy machine.</summary>

@@ -18,8 +18,8 @@ public sealed class DockerfileTests
     {
         string[] from = [.. Lines.Where(line => line.StartsWith("FROM ", StringComparison.Ordinal)).Select(line => line.Split(' ').First(word => word.Contains('/')))];
 
-        Assert.Equal(["mcr.microsoft.com/dotnet/sdk:10.0", "mcr.microsoft.com/dotnet/aspnet:10.0"], from.Distinct());
-        Assert.Contains("<TargetFramework>net10.0</TargetFramework>", File.ReadAllText(Path.Combine(ServerBinary.Root, "Directory.Build.props")), StringComparison.Ordinal);
+        Assert.Equal(["mcr.microsoft.com/dotnet/sdk:11.0", "mcr.microsoft.com/dotnet/aspnet:11.0"], from.Distinct());
+        Assert.Contains("<TargetFramework>net11.0</TargetFramework>", File.ReadAllText(Path.Combine(ServerBinary.Root, "Directory.Build.props")), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -268,7 +268,7 @@ public sealed partial class ExamplesTests
             return new ChildProcess(script, "sh", [Path.Combine(folder, "shell", script), .. arguments], shard.Folder.Path, environment);
         }
 
-        string built = Path.Combine(folder, "Gache.Examples", "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net10.0", "Gache.Examples");
+        string built = Path.Combine(folder, "Gache.Examples", "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net11.0", "Gache.Examples");
         return new ChildProcess($"example {example}", built, [example, .. arguments], shard.Folder.Path, environment);
     }
 }

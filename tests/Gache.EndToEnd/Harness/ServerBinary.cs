@@ -33,7 +33,7 @@ internal static class ServerBinary
 
     /// <summary>Returns the path of a program that was built together with this test.</summary>
     public static string BuiltWithThis(string project, string program) =>
-        System.IO.Path.Combine(Root, project, "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net10.0", program);
+        System.IO.Path.Combine(Root, project, "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net11.0", program);
 
     private static string Publish()
     {
