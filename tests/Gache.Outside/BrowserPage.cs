@@ -148,8 +148,13 @@ internal sealed class BrowserPage : IAsyncDisposable
     {
         string code = key switch // as WebDriver numbers them
         {
-            "Backspace" => "\ue003", "Tab" => "\ue004", "Enter" => "\ue006", "Escape" => "\ue00c",
-            "ArrowUp" => "\ue013", "ArrowDown" => "\ue015", _ => key,
+            "Backspace" => "\ue003",
+            "Tab" => "\ue004",
+            "Enter" => "\ue006",
+            "Escape" => "\ue00c",
+            "ArrowUp" => "\ue013",
+            "ArrowDown" => "\ue015",
+            _ => key,
         };
         string[] keys = withControl ? ["\ue009", code] : [code];
         object[] actions =

@@ -16,7 +16,7 @@ public sealed partial class PrometheusTests
     {
         await using Shard shard = await Shard.StartOfClusterAsync(3);
         await using Prometheus prometheus = await Prometheus.StartAsync(shard);
-        JsonElement[] targets = [.. JsonDocument.Parse(await DeployedAsync("monitoring/dashboard.json")).RootElement.GetProperty("panels").EnumerateArray()
+        JsonElement[] targets = [.. JsonElement.Parse(await DeployedAsync("monitoring/dashboard.json")).GetProperty("panels").EnumerateArray()
             .Where(panel => panel.TryGetProperty("targets", out _)).SelectMany(panel => panel.GetProperty("targets").EnumerateArray())];
         Assert.True(targets.Length > 20);
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Gache.Tests;
 
 namespace Gache.Outside;
 

@@ -60,7 +60,7 @@ public sealed class LineWriterTests
             logger.Log(LogLevel.Information, "written");
         }
 
-        JsonElement[] lines = [.. disk.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)];
+        JsonElement[] lines = [.. disk.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line))];
         Assert.StartsWith("1 log lines were dropped", lines[0].GetProperty("message").GetString(), StringComparison.Ordinal);
         Assert.Equal("warn", lines[0].GetProperty("level").GetString());
         Assert.Equal("written", lines[1].GetProperty("message").GetString());

@@ -17,7 +17,7 @@ public sealed partial class LogTests
         var why = new InvalidOperationException("why");
         string line = Assert.Single(Log(LogFormat.Auto, isTerminal: false, log => LogElected(log, 7, "n\"1\n", why)));
 
-        JsonElement root = JsonDocument.Parse(line).RootElement;
+        JsonElement root = JsonElement.Parse(line);
         Assert.Equal("2026-01-02T03:04:05.006Z", root.GetProperty("time").GetString());
         Assert.Equal("info", root.GetProperty("level").GetString());
         Assert.Equal(103, root.GetProperty("event").GetInt32());

@@ -155,7 +155,7 @@ public sealed class WatchTests
         while (!answer.IsCompleted)
         {
             watches.Tick();
-            await Task.WhenAny(answer, Task.Delay(1));
+            await Task.Delay(1);
         }
 
         return await answer;

@@ -179,7 +179,8 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
         for (began = Stopwatch.GetTimestamp(); !job.IsOver && Stopwatch.GetElapsedTime(began) < ToEnd;)
         {
             isSent &= job.Send(Signal.Kill, isForAll: true); // repeated, because a process may have started another one just before
-            await Task.WhenAny(job.Ended.IsCompleted ? Task.Delay(Glance) : job.Ended, Task.Delay(Glance)).ConfigureAwait(false);
+            Task pause = job.Ended.IsCompleted ? Task.Delay(Glance) : job.Ended.WaitAsync(Glance);
+            await pause.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         string except = isSent ? "" : ", except processes that this user has no permission to kill";

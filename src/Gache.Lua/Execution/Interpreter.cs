@@ -114,7 +114,7 @@ internal sealed class Interpreter(LuaRun run, ValueStack stack, LuaBudget budget
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ref readonly LuaValue Read(Span<LuaValue> registers, LuaValue[] constants, int operand) =>
+    private static ref readonly LuaValue Read(ReadOnlySpan<LuaValue> registers, LuaValue[] constants, int operand) =>
         ref operand >= 0 ? ref registers[operand] : ref constants[~operand];
 
     private int Count(int operand, int firstSlot) => operand == Instruction.All ? stack.Top - firstSlot : operand;

@@ -4,7 +4,6 @@ using Gache.Commands.Types.Documents;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
-using Gache.Node.Scans;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -70,7 +69,8 @@ internal sealed class DocumentWrites(ApiSettings settings, Router router, ByteBu
             if (hasRevision) return (local.Collection is { Kind: ValueKind.Json }, null);
         }
 
-        Invocation type = ItemPage.Command(new("TYPE"), key.ToArray());
+        (int database, ReadOnlyMemory<byte> name) = Databases.Split(key.ToArray());
+        var type = new Invocation(CommandTable.Find("TYPE"u8)!, RespArgs.Of("TYPE"u8.ToArray(), name)) { Database = database };
         (ReadOnlyMemory<byte> reply, Declined? why) = await CallAsync(permit, own, type).ConfigureAwait(false);
         return (reply.Span.SequenceEqual(DocumentType), why);
     }

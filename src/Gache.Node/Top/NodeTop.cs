@@ -61,10 +61,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
 
     /// <summary>Returns the object that samples an application. For any other scope, that is this one.</summary>
     public NodeTop Of(Scope other) => !other.IsApplication ? this
-        : ofApplications.GetOrAdd(other, new NodeTop(address, router, shard, other)
-    {
-        Connections = Connections, Parent = this,
-    });
+        : ofApplications.GetOrAdd(other, new NodeTop(address, router, shard, other) { Connections = Connections, Parent = this });
 
     /// <summary>Returns the sample with the keys of a scope; null while nobody looks.</summary>
     public RequestSample? SampleOf(Scope other) =>

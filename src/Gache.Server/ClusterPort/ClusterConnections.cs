@@ -84,7 +84,7 @@ internal sealed partial class ClusterConnections(ILogger log, LoopTransport? cli
     public async Task StopAsync(TimeSpan deadline)
     {
         Server?.BeginStop();
-        await Task.WhenAny(Task.WhenAll(handedOver.Values), Task.Delay(deadline)).ConfigureAwait(false);
+        await Task.WhenAll(handedOver.Values).WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Cuts off the connections from the raft port.</summary>

@@ -200,7 +200,7 @@ internal sealed class ApiHost : IAsyncDisposable
         Task closing = app.StopAsync(end.Token);
 
         // Subscribers go last: they cannot come back to this node then, and a worker that loses its subscription holds no job.
-        await Task.WhenAny(closing, Task.Delay(PendingClose.LongestWait, Parts.Router.Time)).ConfigureAwait(false);
+        await closing.WaitAsync(PendingClose.LongestWait, Parts.Router.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Parts.EndWatches();
         await closing.ConfigureAwait(false);
     }

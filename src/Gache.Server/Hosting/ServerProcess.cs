@@ -119,7 +119,7 @@ internal sealed partial class ServerProcess(
         if (ended.Task.IsCompleted)
         {
             // People look for the reason at the end of a log. It comes earlier only if the end hangs.
-            await Task.WhenAny(running, Task.Delay(5 * EndDeadline)).ConfigureAwait(false);
+            await ((Task)running).WaitAsync(5 * EndDeadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             NodeEnd end = await ended.Task.ConfigureAwait(false);
             LogEnded(events, end.Reason, end.Detail);
         }
@@ -330,7 +330,7 @@ internal sealed partial class ServerProcess(
         while (!end.IsCompleted && !host.Dispatcher.JudgeReadiness().IsReady)
         {
             if (DependsOnOthers(node.Status)) notices.TellReady(host.ReadyLine);
-            await Task.WhenAny(end, Task.Delay(poll)).ConfigureAwait(false);
+            await end.WaitAsync(poll).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (!end.IsCompleted)

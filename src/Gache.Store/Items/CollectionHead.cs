@@ -49,7 +49,7 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>True if the key has items, in its head or in records. A document and a <see cref="StringRecord"/> have none.</summary>
     public bool HasItems => !IsCompact || Kind is not (ValueKind.String or ValueKind.Json);
 
-    /// <summary>The part that clients may see. <see cref="KeyValueStore.SizeOf(int, in CollectionHead)"/> leaves expired fields out.</summary>
+    /// <summary>The visible part. <see cref="KeyValueStore.SizeOf(int, in CollectionHead)"/> leaves expired fields out.</summary>
     public CollectionSize Size => new(Kind, Count);
 
     /// <summary>The memory of the items' records, in bytes.</summary>

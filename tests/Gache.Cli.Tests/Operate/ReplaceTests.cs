@@ -250,7 +250,7 @@ public sealed class ReplaceTests : IDisposable
         StringComparison.Ordinal);
 
     private static IEnumerable<string> States(Said said) => said.Output.Split('\n').Where(line => line.StartsWith('{'))
-        .Select(line => JsonDocument.Parse(line).RootElement.GetProperty("state").GetString()!);
+        .Select(line => JsonElement.Parse(line).GetProperty("state").GetString()!);
 
     private Task<Said> TypeAsync(params string[] more) => Words.TypeAsync(["cluster", "replace", "1333", "--with", "127.0.0.1:7010", "--at", node.At, .. more]);
 }

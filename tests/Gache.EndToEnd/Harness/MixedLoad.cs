@@ -145,7 +145,7 @@ internal sealed class MixedLoad : IAsyncDisposable
             Answer batch = await SendAsync(random, HttpMethod.Post, "/batch", lines);
             Assert.True(batch.Status == 200, $"{beside}: {batch}");
             return batch.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                .Count(line => JsonDocument.Parse(line).RootElement.GetProperty("status").GetInt32() is 200 or 201) == keys.Length;
+                .Count(line => JsonElement.Parse(line).GetProperty("status").GetInt32() is 200 or 201) == keys.Length;
         }, LongWait);
 
         string cursor = "";

@@ -42,7 +42,7 @@ internal sealed class ReleasedProgram
         [new("c8e89470bfde563b164674a8170ec73f77824cd0"), new("9726a771956663c11b77aab257b5fe7131cb6af8")];
 
     private static readonly string[] Sources =
-        ["src", "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "global.json"];
+        ["src", "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props"];
 
     // Only the server, compiled ahead for the runtime, because tests start it often. Native code would take minutes, and change no format.
     private static readonly string[] BuildArguments =
@@ -51,6 +51,7 @@ internal sealed class ReleasedProgram
         "--use-current-runtime", "--no-self-contained", "-p:PublishReadyToRun=true",
         "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", "-p:NuGetAudit=false",
         "-p:DebugType=none", "-p:TieredPGO=false", "-p:Nullable=annotations",
+        $"-p:TargetFramework=net{Environment.Version.Major}.0", "-p:LangVersion=14", // the release's own .NET may not be installed
     ];
 
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(15);

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Http.Json;
 using System.Net.Security;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;

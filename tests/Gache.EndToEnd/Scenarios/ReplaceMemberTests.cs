@@ -140,7 +140,7 @@ public sealed class ReplaceMemberTests
     }
 
     private static string[] States(string output) =>
-        [.. output.Split('\n').Where(one => one.StartsWith('{')).Select(one => JsonDocument.Parse(one).RootElement.GetProperty("state").GetString()!)];
+        [.. output.Split('\n').Where(one => one.StartsWith('{')).Select(one => JsonElement.Parse(one).GetProperty("state").GetString()!)];
 
     /// <summary>Returns the members of a node's own shard, as it reports them.</summary>
     private static async Task<JsonElement[]> MembersAsync(Node node)

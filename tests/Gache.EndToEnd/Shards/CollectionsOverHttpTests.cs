@@ -46,7 +46,7 @@ public sealed class CollectionsOverHttpTests
         string lines = string.Join('\n', "list list list set list".Split(' ').Select(key => $$"""{"op":"get","key":"{b}{{key}}"}"""));
         string[] results = (await PostAsync(other, "/batch", lines)).Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         const string List = "list 20000 value";
-        Assert.Equal([List, List, List, "set 2", List], results.Select(static line => Describe(JsonDocument.Parse(line).RootElement)));
+        Assert.Equal([List, List, List, "set 2", List], results.Select(static line => Describe(JsonElement.Parse(line))));
 
         Answer before = await GetAsync(owner, $"/key/{Tag}list?level=stale&min-revision=1");
         Task<Answer> waiting = cluster.Client.SendAsync(

@@ -183,7 +183,7 @@ public sealed class ManyKeysTests
             using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(TestContext.Current.CancellationToken));
             while (await reader.ReadLineAsync(TestContext.Current.CancellationToken) is { } line)
             {
-                results.Add(JsonDocument.Parse(line).RootElement);
+                results.Add(JsonElement.Parse(line));
                 if (results.Count == Lines / 5) await victim.Process.KillAsync();
             }
         }

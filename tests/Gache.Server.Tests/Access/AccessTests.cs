@@ -90,7 +90,7 @@ public sealed class AccessTests
             {
                 RawAnswer page = await node.AskAsync("GET", $"/keys?values=true&limit=1000{cursor}", SecuredNode.LoginOf(who));
                 seen += page.Text;
-                if (!JsonDocument.Parse(page.Text).RootElement.TryGetProperty("cursor", out JsonElement next)) break;
+                if (!JsonElement.Parse(page.Text).TryGetProperty("cursor", out JsonElement next)) break;
                 cursor = $"&cursor={next.GetString()}";
             }
 
@@ -295,7 +295,7 @@ public sealed class AccessTests
         AssertProblem.Is(await node.AskAsync("GET", "/key/b/1", $"{Headers.Caller}: root\r\n"), 401, "login-required");
     }
 
-    private static int StatusOf(string line) => JsonDocument.Parse(line).RootElement is var result && result.TryGetProperty("error", out JsonElement error) ? error.GetProperty("status").GetInt32() : result.GetProperty("status").GetInt32();
+    private static int StatusOf(string line) => JsonElement.Parse(line) is var result && result.TryGetProperty("error", out JsonElement error) ? error.GetProperty("status").GetInt32() : result.GetProperty("status").GetInt32();
 
     private static string Basic(string name, string token) => $"Authorization: Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{name}:{token}"))}\r\n";
 }

@@ -220,7 +220,7 @@ public sealed class DocumentedRequestsTests
         }
 
         string[] values = type == "application/x-ndjson" ? answer.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries) : [answer.Text];
-        foreach (string what in values.SelectMany(value => shape.Check(JsonDocument.Parse(value).RootElement, schema, $"{name} {answer.Status}"))) yield return what;
+        foreach (string what in values.SelectMany(value => shape.Check(JsonElement.Parse(value), schema, $"{name} {answer.Status}"))) yield return what;
     }
 
     /// <summary>Returns an answer with rows in the tables that are empty on an idle node.</summary>

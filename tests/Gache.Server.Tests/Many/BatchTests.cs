@@ -365,7 +365,7 @@ public sealed class BatchTests
 
     private static JsonElement IsProblem(string line, int status, string code)
     {
-        JsonElement json = JsonDocument.Parse(line).RootElement;
+        JsonElement json = JsonElement.Parse(line);
         Assert.Equal(status, json.GetProperty("status").GetInt32());
         Assert.Equal(code, json.GetProperty("error").GetProperty("code").GetString());
         return json;

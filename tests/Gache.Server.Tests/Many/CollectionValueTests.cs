@@ -149,7 +149,7 @@ public sealed class CollectionValueTests
         Assert.Equal($"[\"0\" [\"{key}\"]]", await redis.AskLineAsync($"SCAN 0 TYPE {type} COUNT 100"));
     }
 
-    private static JsonElement Json(string text) => JsonDocument.Parse(text).RootElement;
+    private static JsonElement Json(string text) => JsonElement.Parse(text);
 
     private static void AssertShows((string Key, string? Type, int? Count, byte[]? Value) expected, JsonElement shown)
     {

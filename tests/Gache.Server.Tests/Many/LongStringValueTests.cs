@@ -104,7 +104,7 @@ public sealed class LongStringValueTests
     private static ApiSettings ByDefault(ApiSettings settings) =>
         settings with { MaxValueBytes = StoreLimits.MaxValueBytes, HasDefaultMaxValue = true };
 
-    private static JsonElement Json(RawAnswer answer) => JsonDocument.Parse(answer.Text).RootElement;
+    private static JsonElement Json(RawAnswer answer) => JsonElement.Parse(answer.Text);
 
     private static async Task<TestNode> StartAsync(params string[] lines)
     {

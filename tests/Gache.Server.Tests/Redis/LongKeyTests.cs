@@ -62,7 +62,7 @@ public sealed class LongKeyTests
 
         for (string? cursor = ""; cursor is not null;)
         {
-            JsonElement page = JsonDocument.Parse((await node.AskAsync("GET", $"/keys?limit=5{order}{cursor}")).Text).RootElement;
+            JsonElement page = JsonElement.Parse((await node.AskAsync("GET", $"/keys?limit=5{order}{cursor}")).Text);
             listed.AddRange(page.GetProperty("keys").EnumerateArray().Select(static key => key.GetProperty("key").GetString()!));
             cursor = page.TryGetProperty("cursor", out JsonElement next) ? $"&cursor={next.GetString()}" : null;
         }
@@ -121,7 +121,7 @@ public sealed class LongKeyTests
         async Task<JsonElement> ReadEventAsync()
         {
             while (await watch.ReadLineAsync(cancel) is { } line)
-                if (line.StartsWith("data: ", StringComparison.Ordinal)) return JsonDocument.Parse(line[6..]).RootElement;
+                if (line.StartsWith("data: ", StringComparison.Ordinal)) return JsonElement.Parse(line[6..]);
 
             throw new EndOfStreamException("the watch has ended");
         }

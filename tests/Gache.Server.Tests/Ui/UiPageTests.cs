@@ -139,7 +139,7 @@ public sealed partial class UiPageTests
     {
         string script = Read(name);
         Assert.StartsWith("export default {", script, StringComparison.Ordinal);
-        return JsonDocument.Parse(script["export default ".Length..].TrimEnd().TrimEnd(';')).RootElement.EnumerateObject().ToDictionary(text => text.Name, text => text.Value.GetString()!);
+        return JsonElement.Parse(script["export default ".Length..].TrimEnd().TrimEnd(';')).EnumerateObject().ToDictionary(text => text.Name, text => text.Value.GetString()!);
     }
 
     private static string TypeOf(string target) => Path.GetExtension(target) switch

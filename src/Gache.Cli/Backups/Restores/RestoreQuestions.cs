@@ -41,7 +41,7 @@ internal sealed class RestoreQuestions(Terminal terminal, bool isConfirmed)
     {
         if (isConfirmed || !terminal.CanAsk) return;
         progress.Clear();
-        await terminal.Output.WriteAsync($"{lines}continue? [y/N] ").ConfigureAwait(false);
+        await terminal.Output.WriteAsync($"{lines}continue? [y/N] ", CancellationToken.None).ConfigureAwait(false);
 
         // A read of the terminal cannot be cancelled, and Ctrl+C must end the wait.
         string? answer = await Task.Run(terminal.Input.ReadLine, stop).WaitAsync(stop).ConfigureAwait(false);

@@ -107,11 +107,13 @@ internal sealed class AccessCommand
                 if (!made.IsSuccess) return terminal.Refuse(made.ExitCode, made.Words);
                 if (made.Read(Wire.Default.UserJson) is not { } now) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
                 foreach (string prefix in rights.Read.Concat(rights.Write).Distinct().Where(HasNoEnd))
-                    await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To avoid that, end the prefix with /").ConfigureAwait(false);
+                    await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To avoid that, end the prefix with /",
+                        CancellationToken.None).ConfigureAwait(false);
                 if (password is not null || (now.Tokens.Length == 0 && user != Anyone))
                     return await TokenAsync(parse, client, cancel).ConfigureAwait(false);
                 if (user != Anyone)
-                    await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output))).ConfigureAwait(false);
+                    await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output)), CancellationToken.None)
+                        .ConfigureAwait(false);
                 return await TellForceAsync(client, made.Revision, $"{user} has {RightsOf(now) switch { "" => "no permissions now", var all => $"only these permissions now: {all}" }}", cancel).ConfigureAwait(false);
             },
             name, read, write, observe, operate, admin, app, ttl, output, passwordFile);
@@ -168,7 +170,8 @@ internal sealed class AccessCommand
         {
             if (!terminal.CanAsk)
                 return terminal.Refuse(ToolExitCode.Failed, "nothing was signed: if you trust all these users, add --yes");
-            await terminal.Output.WriteAsync("After signing, nodes without the cluster key will refuse these users. Sign them? [y/N] ")
+            await terminal.Output.WriteAsync(
+                "After signing, nodes without the cluster key will refuse these users. Sign them? [y/N] ", CancellationToken.None)
                 .ConfigureAwait(false);
             string? answer = await terminal.Input.ReadLineAsync(cancel).ConfigureAwait(false);
             if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) return terminal.Refuse(ToolExitCode.Failed, "nothing was signed");
@@ -259,7 +262,7 @@ internal sealed class AccessCommand
         try
         {
             if (file is null && terminal.IsJson) terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
-            else if (file is null) await terminal.Output.WriteAsync(text).ConfigureAwait(false);
+            else if (file is null) await terminal.Output.WriteAsync(text, CancellationToken.None).ConfigureAwait(false);
             file?.Write(Encoding.UTF8.GetBytes(text));
             file?.Finish();
         }
@@ -336,7 +339,8 @@ internal sealed class AccessCommand
         }
 
         string missing = have == nodes.Length ? "" : ". A node that is unreachable gets the change before it serves clients again";
-        await terminal.Errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{done}: in effect at {have} of {nodes.Length} nodes{missing}")).ConfigureAwait(false);
+        await terminal.Errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{done}: in effect at {have} of {nodes.Length} nodes{missing}"),
+            CancellationToken.None).ConfigureAwait(false);
         return ToolExitCode.Done;
     }
 

@@ -142,19 +142,20 @@ internal sealed class AppCommand
         var request = new Request(method, PathOf(parse), body) { OnlyAdds = adds && !parse.GetValue(update) };
         Reply reply = await client.SendAsync(request, cancel).ConfigureAwait(false);
         if (reply.Read(Wire.Default.AppJson) is not { } app || !reply.IsSuccess) return Refuse(reply);
-        if (app.Warning is { } warning) await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
+        if (app.Warning is { } warning) await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}", CancellationToken.None)
+            .ConfigureAwait(false);
 
         string scheme = client.UsesTls ? "rediss" : "redis";
         string? url = app.Password is { } password ? $"{scheme}://{app.Name}:{password}@{client.At}" : null;
         if (terminal.IsJson) terminal.WriteJson(WriteFields);
-        else if (url is not null) await terminal.Output.WriteLineAsync(Printable.Line(url)).ConfigureAwait(false);
+        else if (url is not null) await terminal.Output.WriteLineAsync(Printable.Line(url), CancellationToken.None).ConfigureAwait(false);
 
         string note = app.Password is null && change.Password is null
             ? adds ? $"{app.Name} exists and keeps its password. To get another, run gache app set {app.Name} --rotate" : "changed"
             : app.Passwords == 1
                 ? url is null ? $"{app.Name} has the given password, and no other" : "Keep this URL: the password is shown only once"
             : $"The older password still works. When gache app list shows no client of it, run gache app set {app.Name} --revoke-old";
-        await terminal.Errors.WriteLineAsync(Printable.Line(note)).ConfigureAwait(false);
+        await terminal.Errors.WriteLineAsync(Printable.Line(note), CancellationToken.None).ConfigureAwait(false);
         return ToolExitCode.Done;
 
         void WriteFields(Utf8JsonWriter json)
@@ -203,7 +204,8 @@ internal sealed class AppCommand
         string[][] rows = all.Length == 0 ? [["There are no applications"]] : [head, .. all.Select(app => RowOf(app, allMicroseconds))];
         int[] widths = [.. rows[0].Select((_, column) => rows.Max(row => row[column].Length))];
         foreach (string[] row in rows)
-            await terminal.Output.WriteLineAsync(string.Join("  ", row.Zip(widths, Pad)).TrimEnd()).ConfigureAwait(false);
+            await terminal.Output.WriteLineAsync(string.Join("  ", row.Zip(widths, Pad)).TrimEnd(), CancellationToken.None)
+                .ConfigureAwait(false);
 
         return ToolExitCode.Done;
 
@@ -222,7 +224,7 @@ internal sealed class AppCommand
         {
             string loss = $"This deletes {Count(app.Keys, "key")} of {wanted}, and ends {Count(app.OpenConnections, "connection")}.";
             if (!terminal.CanAsk) return terminal.Refuse(ToolExitCode.Failed, $"nothing was removed. {loss} To do that, add --yes");
-            await terminal.Output.WriteAsync($"{loss} Remove it? [y/N] ").ConfigureAwait(false);
+            await terminal.Output.WriteAsync($"{loss} Remove it? [y/N] ", CancellationToken.None).ConfigureAwait(false);
             string? answer = await terminal.Input.ReadLineAsync(cancel).ConfigureAwait(false);
             if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) return terminal.Refuse(ToolExitCode.Failed, "nothing was removed");
         }
@@ -235,7 +237,7 @@ internal sealed class AppCommand
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, $"{WordsOf(reply)}. Repeat the command to finish the removal");
         string restorePoint = app.Removing ? "" : $" The last restore point with its keys is {before}, by this machine's clock. "
             + $"To get them back, add it again, and run gache import --as-of {before} --app {wanted}";
-        await terminal.Errors.WriteLineAsync($"{wanted} is removed.{restorePoint}").ConfigureAwait(false);
+        await terminal.Errors.WriteLineAsync($"{wanted} is removed.{restorePoint}", CancellationToken.None).ConfigureAwait(false);
         return ToolExitCode.Done;
     }
 
