@@ -69,7 +69,11 @@ internal sealed partial class Browser : IAsyncDisposable
     private static object ChromiumOptions(string folder, string language) => new
     {
         binary = "/usr/bin/chromium",
-        args = (string[])["--headless", "--no-sandbox", "--disable-gpu", $"--user-data-dir={folder}", $"--accept-lang={language}"],
+        args = (string[])
+        [
+            "--headless", "--no-sandbox", "--disable-gpu", "--disable-component-update",
+            $"--user-data-dir={folder}", $"--accept-lang={language}",
+        ],
     };
 
     private static ChildProcess StartFirefox(string folder, string language)

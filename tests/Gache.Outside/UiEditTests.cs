@@ -217,6 +217,35 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
         Assert.Equal("j2 mine j4 j5 j6", await ListAsync("q"));
     }
 
+    [Fact]
+    public async Task A_filtered_item_that_has_moved_is_not_taken_for_an_equal_one()
+    {
+        await AskAsync("RPUSH pings a b ping c d");
+        await OpenAsync(Page, "pings", db: 0);
+        await Page.EnterAsync("#filter", "ping");
+        await Page.UntilAsync("document.querySelectorAll('.items tbody tr').length === 1");
+        await Page.ClickAsync("[data-change=edit]");
+        await Page.FillAsync("#text", "mine");
+        foreach (string command in (string[])["LPOP pings 3", "RPUSH pings ping e f"]) await AskAsync(command);
+
+        await SaveAsync(Page, "#notice", "Not saved: the list has changed");
+        Assert.Equal("c d ping e f", await ListAsync("pings"));
+    }
+
+    [Fact]
+    public async Task A_member_that_is_corrected_after_a_lost_answer_is_stored_once()
+    {
+        await AskAsync("SADD tags old");
+        await ChooseAsync("tags", row: 0, "edit");
+        await Page.FillAsync("#text", "new1");
+        await LoseAnswerAsync("EVAL");
+        await SaveAsync(Page, "#notice", "May have been saved");
+        await Page.FillAsync("#text", "new2");
+        await SaveAsync(Page, ".items", "new2");
+        await Page.UntilAsync("editor.hidden");
+        Assert.Equal((":1", ":1"), (await AskAsync("SCARD tags"), await AskAsync("SISMEMBER tags new2")));
+    }
+
     [Theory]
     [InlineData("a b a", 2, null, "a b")]
     [InlineData("a b a", 0, null, "b a")]

@@ -48,6 +48,8 @@ export async function lookAtUsage() {
   if (isRefused) return [];
   const text = await run(0, ['INFO', 'memory', 'stats', 'keyspace']).catch(error => {
     isRefused = mine === rights && isFinal(error);
+    usage = null; // old figures would pass for present ones
+    drawApps();
     throw error;
   });
   if (mine !== rights) return [];

@@ -183,7 +183,8 @@ async function write(mine, value) {
     return write(mine, value);
   }
   if (!base) throw refusal(mayBeSaved(mine) ? 'edit.other-value' : item ? 'item.exists' : 'edit.exists');
-  if (fits) {
+  const mayHaveMoved = item?.place?.count > 1 && item.place.others.length === 0;
+  if (fits && !mayHaveMoved) {
     mine.theirs = stored;
     return false;
   }

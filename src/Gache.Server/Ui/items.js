@@ -5,6 +5,7 @@ import { isTooLarge } from './editor.js';
 import { isEditable } from './itemwrites.js';
 import { DOCUMENT } from './json.js';
 import { bytesAsText, idOf, nameOf, visible } from './keytext.js';
+import { neighboursOf } from './reads.js';
 import { bytes, duration, number, t } from './text.js';
 
 const CELL = 160; // characters; a button shows the rest
@@ -13,7 +14,7 @@ const FIELDS = 12; // of a stream's entry; the line for curl reads all
 /** The columns of each type. All but the index are properties of the items. */
 const columns = { hash: ['field', 'value'], list: ['index', 'value'], set: ['member'], zset: ['member', 'score'], stream: ['id', 'fields'] };
 
-const COMPARED = 4_096; // characters; longer items of a list are not sent back to find out whether another one has moved
+const COMPARED = 4_096; // characters; a longer item is sent back to detect a shift of its list only if it is a neighbour
 
 /** Returns the text that marks an item's cell, for the editor. The index of a list's item is not enough, because a pop moves it. */
 const markOf = (type, item, index) =>
@@ -30,7 +31,10 @@ export function targetOf({ type, count, items, place }, row) {
   const mark = markOf(type, items[row], indexOf(row));
   const base = { value: valueOf(type, items[row]), isDocument: false };
   if (type !== 'list') return { base, item: { type, mark, name: mark, label: shortened(nameOf(mark)) } };
-  const others = items.flatMap(({ value }, at) => (at === row || (value.base64 ?? value).length > COMPARED ? [] : [indexOf(at), value]));
+  const near = (items[row].near ?? neighboursOf(items, row, place.offset)).filter(({ value }) => !isTooLarge(value));
+  const shown = items.map(({ value }, at) => ({ index: indexOf(at), value }))
+    .filter(({ value }, at) => at !== row && (value.base64 ?? value).length <= COMPARED);
+  const others = [...new Map([...near, ...shown].map(({ index, value }) => [index, value]))].flat();
   const label = `${indexOf(row)}: ${shortened(nameOf(idOf(base.value)))}`;
   return { base, item: { type, mark, label, place: { index: indexOf(row), count, others } } };
 }

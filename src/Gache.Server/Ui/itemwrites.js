@@ -22,7 +22,7 @@ redis.call('SREM', KEYS[1], ARGV[2])
 redis.call('SADD', KEYS[1], ARGV[2])
 return redis.call('SREM', KEYS[1], ARGV[1])`;
 
-// An item of a list has no name, and a pop moves all of them. So the length and the other shown items must be the same, too.
+// An item of a list has no name, and a pop moves all of them. So the length, its neighbours and the shown items must be the same, too.
 // LREM finds only the first or last of equal items. One between them is replaced by a unique mark first, which a full node refuses.
 const SWAP_ELEMENT = `local key, index, old, verb, new = KEYS[1], tonumber(ARGV[1]), ARGV[2], ARGV[3], ARGV[4]
 if redis.pcall('LLEN', key) ~= tonumber(ARGV[5]) then return -1 end
@@ -59,7 +59,7 @@ const commands = {
   },
   set: {
     add: (key, _, member) => ['SADD', key, member],
-    edit: (key, name, _, member) => script(SWAP_MEMBER, key, name, member),
+    edit: (key, _, old, member) => script(SWAP_MEMBER, key, old, member),
     remove: (key, name) => ['SREM', key, name],
   },
   stream: {
@@ -107,9 +107,11 @@ export const scoreText = text => (Number.isFinite(Number(text)) && text.trim() ?
 export async function readItem(target, value) {
   const { db, id, item, base } = target;
   if (item.type === 'set') {
-    const [hasOld, hasNew] = await run(db, ['SMISMEMBER', jsonOf(id), base?.value ?? value, value]);
+    const tried = [...(base ? target.lost.map(one => one.value) : []), value]; // an earlier try may have replaced the member
+    const [hasOld, ...has] = await run(db, ['SMISMEMBER', jsonOf(id), base?.value ?? value, ...tried]);
     if (base && hasOld) throw new Refused(412, { detail: t('item.exists') });
-    return hasNew ? { value, isDocument: false } : null;
+    const at = has.findIndex(Boolean);
+    return at < 0 ? null : { value: tried[at], isDocument: false };
   }
   const stored = await send(target, 'read');
   return stored === null ? null : { value: item.type === 'zset' ? scoreText(stored) : stored, isDocument: false };

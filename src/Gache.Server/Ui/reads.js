@@ -105,13 +105,18 @@ export async function readMatches(id, place, text, isWanted) {
     const { cursor, offset, skipped = 0 } = page.place;
     let at = skipped;
     for (; at < page.items.length && items.length < ITEMS; at++) {
-      if (contains(page.items[at], text.toLowerCase())) items.push({ ...page.items[at], index: offset + at });
+      if (!contains(page.items[at], text.toLowerCase())) continue;
+      items.push({ ...page.items[at], index: offset + at, near: neighboursOf(page.items, at, offset) });
     }
     rest = at < page.items.length ? { cursor, offset, skipped: at } : page.next && { cursor: page.next, offset: offset + at };
     if (rest && items.length < ITEMS && batches < SEARCHED / BATCH && isWanted()) continue;
     return { ...page, ...facts, items, place, rest, next: Boolean(rest), searched: offset + at };
   }
 }
+
+/** Returns the index and value of the items before and after one in a page, which begins at the offset. */
+export const neighboursOf = (items, at, offset) =>
+  [at - 1, at + 1].filter(one => one in items).map(one => ({ index: offset + one, value: items[one].value }));
 
 /** Reads what a page does not have. The condition fails for every key that exists, so the node sends only headers. */
 export async function readFacts(id) {
