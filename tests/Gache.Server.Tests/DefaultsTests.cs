@@ -75,7 +75,8 @@ public sealed class DefaultsTests
         Assert.Contains("--redis-mode standalone and --redis-flush", await UpgradeAsync(nodes), StringComparison.Ordinal);
 
         const string Upgraded = "cluster, refuses, forwards";
-        Assert.Equal((Upgraded, Upgraded), (await DescribeAsync(nodes, 1), await DescribeAsync(nodes, 2)));
+        foreach (int follower in (int[])[1, 2]) // they apply the change after the leader has answered
+            await Polling.UntilAsync(async () => await DescribeAsync(nodes, follower) == Upgraded);
         Assert.DoesNotContain("--", await first.Client.GetStringAsync("/readyz", Cancel), StringComparison.Ordinal); // no alarm
     }
 

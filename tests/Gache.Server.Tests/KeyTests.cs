@@ -23,7 +23,7 @@ public sealed class KeyTests
     [InlineData("a%2F..%2Fb", "a/../b")]
     [InlineData("%20%0A%0d%7f", " \n\r\u007f")]
     [InlineData("{tag}x", "{tag}x")]
-    [InlineData("a#b", "a#b")]
+    [InlineData("a%23b", "a#b")]
     [InlineData("key/key", "key/key")]
     public async Task A_key_is_the_raw_target_percent_decoded_exactly_once(string raw, string latin1)
     {

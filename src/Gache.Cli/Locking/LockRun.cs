@@ -192,7 +192,7 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
     {
         if (await held.ReleaseAsync().ConfigureAwait(false)) return;
         string expiry = $"the lock expires within {options.Ttl.TotalSeconds:0.###} s";
-        Say($"could not release the lock '{options.Name}', because no node confirmed the release; {expiry}");
+        Say($"could not release the lock '{options.Name}', because the release was refused or not answered; {expiry}");
     }
 
     private void Say(string message) => terminal.Errors.WriteLine(Printable.Line($"gache: {message}"));

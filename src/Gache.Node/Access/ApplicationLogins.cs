@@ -88,7 +88,7 @@ internal static class ApplicationLogins
     public static string OfOtherScope(AccessDocument document, string name) =>
         document.FindApplication(document.Users[name].Scope.Application) is { Name: var owner }
             ? $"the user '{name}' belongs to the application '{owner}', and names are unique in the cluster. "
-                + $"To change that user, first send CLIENT APPLICATION {owner}, or add --app {owner}"
+                + $"Choose another name. Only to change that user, send CLIENT APPLICATION {owner}, or add --app {owner}"
             : $"the user '{name}' exists outside the applications, and names are unique in the cluster. Choose another name";
 
     private static IEnumerable<string> HashesOf(AccessUser? user) =>

@@ -180,6 +180,7 @@ internal sealed class RedisLogin(
     public string? Borrow(string application)
     {
         if (Identify(out Grant grant) is { } error) return error;
+        grant = grant.Borrower ?? grant; // the administrator may go on to another application
         Permit own = grant.Present; // it ends if the rights shrink after the check
         if (grant.IsAnonymous) return "NOPERM only a client that has logged in may act as an application";
         if (!grant.MayActAsApplication) return "NOPERM only an administrator whom no rule restricts may act as an application";
@@ -218,7 +219,8 @@ internal sealed class RedisLogin(
         if (isTooLong) return null;
         Permit present = grant.Present; // it ends if the user gets other rules during the checks
         bool isOfApplication = grant.Scope.IsApplication && !command.IsForAll;
-        if (isOfApplication && !AclCommands.IsOnOwnUsers(grant, command, args))
+        bool changesLoan = grant.Borrower is not null && command.Name == "CLIENT" && args.Is(1, "APPLICATION"u8);
+        if (isOfApplication && !changesLoan && !AclCommands.IsOnOwnUsers(grant, command, args))
         {
             error = command.Applications.ErrorOf(command, args, grant.Name);
             if (error is not null) return null;

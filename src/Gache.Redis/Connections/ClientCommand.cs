@@ -116,7 +116,7 @@ internal static class ClientCommand
     {
         session.Login.Identify(out Grant administrator);
         string? error = session.Queue is null ? session.Login.Borrow(args.Text(2)) : "ERR CLIENT APPLICATION is not supported inside MULTI";
-        if (error is null) session.LogOperation("CLIENT", $"APPLICATION {args.Text(2)}", administrator);
+        if (error is null) session.LogOperation("CLIENT", $"APPLICATION {args.Text(2)}", administrator.Borrower ?? administrator);
         session.FollowLogin();
         reply.OkOr(error);
         return Task.CompletedTask;

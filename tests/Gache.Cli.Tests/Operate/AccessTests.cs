@@ -105,8 +105,8 @@ public sealed class AccessTests : IDisposable
     {
         int asked = 0;
         node.Revision = "9";
-        node.Answers("DELETE /access/ann", 204, "").Answers("GET /access", () => (200, $$"""{"revision":{{(Interlocked.Increment(ref asked) < 4 ? 7 : 9)}},"users":[]}"""));
-        Said said = await Words.TypeAsync("access", "remove", "ann", "--at", node.At);
+        node.Answers("DELETE /access/ann/tokens", 204, "").Answers("GET /access", () => (200, $$"""{"revision":{{(Interlocked.Increment(ref asked) < 4 ? 7 : 9)}},"users":[]}"""));
+        Said said = await Words.TypeAsync("access", "revoke", "ann", "--at", node.At);
         Assert.Contains("in effect at 1 of 1 nodes", said.Errors, StringComparison.Ordinal);
         Assert.Equal(4, asked);
     }
@@ -155,8 +155,8 @@ public sealed class AccessTests : IDisposable
         Assert.Equal(0, (await Words.TypeAsync("access", "revoke", "ann", "--at", node.At)).ExitCode);
         Assert.Equal(["DELETE /access/ann/tokens/3f9ac1d2 ", "DELETE /access/ann/tokens "], node.Changes);
 
-        node.Answers("DELETE /access/bob", 403, """{"title":"A right is missing","detail":"no","code":"forbidden"}""");
-        Said refused = await Words.TypeAsync("access", "remove", "bob", "--at", node.At);
+        node.Answers("DELETE /access/bob/tokens", 403, """{"title":"A right is missing","detail":"no","code":"forbidden"}""");
+        Said refused = await Words.TypeAsync("access", "revoke", "bob", "--at", node.At);
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains("forbidden", refused.Errors, StringComparison.Ordinal);
     }

@@ -48,6 +48,25 @@ public sealed class ApplicationUserTests
         Assert.True(await dev.SkipUntilClosedAsync());
     }
 
+    [Fact]
+    public async Task An_administrator_goes_on_to_another_application_and_is_told_about_a_mistyped_user()
+    {
+        await using ApplicationCluster cluster = await StartAsync();
+        await cluster.AddAsync("shop");
+        RespClient blog = await cluster.LogInAsync(0, await cluster.AddAsync("blog"));
+
+        await PlayAsync(await BorrowAsync(cluster, "shop"), """
+            ACL SETUSER dev on >one ~* +@read => OK
+            CLIENT APPLICATION blog => OK
+            ACL SETUSER dev on >two ~* +@all => -ERR
+            SET mine 1 => OK
+            """);
+
+        await PlayAsync(blog, "EXISTS mine => :1");
+        await cluster.TypeAsync("access remove Dev", exitCode: 1);
+        await cluster.TypeAsync("access remove dev");
+    }
+
     [Theory]
     [InlineData("+@all")]
     [InlineData("+@all -keys")]

@@ -27,15 +27,15 @@ public sealed class MovedApplicationTests
         {
             Task<string> popped = worker.AskLineAsync("BLPOP jobs 0");
             string[] replies = await producer.AskLinesAsync("MULTI", "INCR count", $"RPUSH jobs {job}", $"PUBLISH news {job}", "EXEC");
-            Assert.StartsWith($"[{job}, 1, ", replies[^1], StringComparison.Ordinal);
+            Assert.StartsWith($"[:{job} :1 ", replies[^1], StringComparison.Ordinal);
             Assert.Contains($"\"{job}\"", await popped, StringComparison.Ordinal);
             Assert.Contains($"\"{job}\"", await subscriber.ReadAsync(), StringComparison.Ordinal);
         }
 
         await moves;
-        await PlayAsync(producer, $"DBSIZE => {5_001 + (await Task.WhenAll(writers)).Sum()}\nRPUSH late x => 1");
+        await PlayAsync(producer, $"DBSIZE => :{5_001 + (await Task.WhenAll(writers)).Sum()}\nRPUSH late x => :1");
         Assert.Contains("\"x\"", await blocked, StringComparison.Ordinal);
-        await PlayAsync(twin, "GET jobs => \"mine\"\nDBSIZE => 1");
+        await PlayAsync(twin, "GET jobs => \"mine\"\nDBSIZE => :1");
 
         async Task<int> WriteAsync(RespClient writer, string prefix)
         {

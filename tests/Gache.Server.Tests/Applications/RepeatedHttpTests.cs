@@ -15,11 +15,12 @@ public sealed class RepeatedHttpTests
         typeof(OrderedListingTests), typeof(CollectionValueTests), typeof(ItemPageTests),
     ];
 
-    /// <summary>The tests that use clients without a login, or a node that knows no logins yet.</summary>
+    /// <summary>The tests that use clients without a login, store keys by themselves, or have a node that knows no logins yet.</summary>
     private static readonly string[] LeftOut =
     [
         "BatchTests.A_body_in_another_encoding_is_told_to_send_UTF_8",
         "CollectionValueTests.A_scan_at_a_follower_finds_a_type",
+        "ItemPageTests.Large_packed_values_come_in_pages_too",
         "WatchTests.A_browser_whose_watch_cannot_begin_yet_is_told_to_reconnect",
     ];
 

@@ -196,7 +196,7 @@ public sealed class TransferTests
         await PlayAsync(await cluster.LogInAsync(0, "writer secret"), "CLIENT APPLICATION shop => -NOPERM\nGET a => nil");
 
         RespClient admin = await cluster.LogInAsync(0, "admin secret");
-        await PlayAsync(admin, "CLIENT APPLICATION shop => OK\nGET a => \"shop\"\nCLIENT APPLICATION blog => -\nACL LIST => -NOPERM");
+        await PlayAsync(admin, "CLIENT APPLICATION shop => OK\nGET a => \"shop\"\nACL LIST => []\nACL LOG => -NOPERM");
         await PlayAsync(admin, "AUTH admin secret => OK\nGET a => nil\nCLIENT APPLICATION shop => OK");
         await PlayAsync(root, "ACL SETUSER admin -flushall => OK");
         Assert.True(await admin.IsClosedAsync());

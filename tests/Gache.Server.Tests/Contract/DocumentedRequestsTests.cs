@@ -99,6 +99,9 @@ public sealed class DocumentedRequestsTests
             foreach (DocumentedRequest request in RequestsOf(node, path, method, operation))
             {
                 await node.AskAsync("POST", "/key/example:greeting", body: "5"); // an earlier request may have changed it
+                if (method == "PATCH") await Collections.RunAsync(node.Shard, "DEL example:shop");
+                if (method == "PATCH") await Collections.RunAsync(node.Shard, "JSON.SET example:shop $ {}");
+                if (path == "/batch") await node.AskAsync("POST", "/key/example:%FF?ttl=30m", body: "v"); // an example reads it
                 if (path.StartsWith("/access", StringComparison.Ordinal) || (method, path) is ("PUT", OneApplication))
                     await SecuredNode.StoreAsync(node, Users);
                 RawAnswer answer = await AskAsync(node, request);
@@ -315,9 +318,6 @@ public sealed class DocumentedRequestsTests
             await Collections.RunAsync(node.Shard, line);
 
         node.Shard.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
-        await Collections.RunAsync(node.Shard, "JSON.SET example:shop $ {}");
-
-        await node.AskAsync("POST", "/key/example:%FF?ttl=30m", body: "v"); // an example of a batch reads it
         return node;
     }
 }

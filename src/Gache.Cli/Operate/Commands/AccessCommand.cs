@@ -66,7 +66,7 @@ internal sealed class AccessCommand
             TokenAsync, name, ttl, output, passwordFile)
             .WithExamples("gache access token shop --ttl 90d --out shop.curl --as cluster.key"),
         Revoke().WithExamples("gache access revoke shop --as cluster.key"),
-        Subcommand("remove", "Removes a user with all its tokens", (parse, client, cancel) => ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel), name)
+        Subcommand("remove", "Removes a user with all its tokens", RemoveAsync, name)
             .WithExamples("gache access remove shop --as cluster.key"),
         Subcommand("sign", "Approves the users created before the cluster key was added, by signing the user list", SignAsync, yes)
             .WithExamples("gache access sign --as cluster.key"),
@@ -154,6 +154,16 @@ internal sealed class AccessCommand
         if (reply.Read(Wire.Default.AccessJson) is not { } access) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
         await ShowAsync(reply, access).ConfigureAwait(false);
         return ToolExitCode.Done;
+    }
+
+    /// <summary>The node also confirms the removal of a user that it does not have. A mistyped name must not pass for a removal.</summary>
+    private async Task<int> RemoveAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
+    {
+        Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
+        string wanted = parse.GetValue(name)!;
+        if (reply.IsSuccess && reply.Read(Wire.Default.AccessJson) is { } access && access.Users.All(user => user.Name != wanted))
+            return terminal.Refuse(ToolExitCode.Failed, $"there is no user '{wanted}', so nothing was removed (gache access list)");
+        return await ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel).ConfigureAwait(false);
     }
 
     private async Task<int> SignAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
