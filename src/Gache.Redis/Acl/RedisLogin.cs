@@ -192,6 +192,9 @@ internal sealed class RedisLogin(
         return null;
     }
 
+    /// <summary>Returns true for the command of <see cref="Borrow"/>. It ends the permit of an earlier loan.</summary>
+    public static bool BeginsLoan(RedisCommand command, in RespArgs args) => command.Name == "CLIENT" && args.Is(1, "APPLICATION"u8);
+
     /// <summary>Ends a login of <see cref="Borrow"/>. Call this when the connection ends.</summary>
     public void EndLoan()
     {
@@ -219,7 +222,7 @@ internal sealed class RedisLogin(
         if (isTooLong) return null;
         Permit present = grant.Present; // it ends if the user gets other rules during the checks
         bool isOfApplication = grant.Scope.IsApplication && !command.IsForAll;
-        bool changesLoan = grant.Borrower is not null && command.Name == "CLIENT" && args.Is(1, "APPLICATION"u8);
+        bool changesLoan = grant.Borrower is not null && BeginsLoan(command, args);
         if (isOfApplication && !changesLoan && !AclCommands.IsOnOwnUsers(grant, command, args))
         {
             error = command.Applications.ErrorOf(command, args, grant.Name);

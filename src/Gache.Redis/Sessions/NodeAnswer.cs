@@ -194,7 +194,8 @@ internal static class NodeAnswer
 
         // The right may have ended since the values were read (P13). The client may still learn of mere writes.
         // Each message of a subscription is checked on its own.
-        if (permit is not null && needs != Rights.Write && !isSubscription && !await permit.HoldsAsync().ConfigureAwait(false))
+        bool showsValues = needs != Rights.Write && !isSubscription && !RedisLogin.BeginsLoan(command, args);
+        if (permit is not null && showsValues && !await permit.HoldsAsync().ConfigureAwait(false))
         {
             return (needs & Rights.Write) == 0
                 ? Fail(RedisErrors.Of(EndedRights.Of(permit)), isUnknown: false)

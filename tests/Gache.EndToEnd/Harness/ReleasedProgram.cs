@@ -51,7 +51,7 @@ internal sealed class ReleasedProgram
         "--use-current-runtime", "--no-self-contained", "-p:PublishReadyToRun=true",
         "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", "-p:NuGetAudit=false",
         "-p:DebugType=none", "-p:TieredPGO=false", "-p:Nullable=annotations",
-        $"-p:TargetFramework=net{Environment.Version.Major}.0", "-p:LangVersion=14", // the release's own .NET may not be installed
+        "-p:LangVersion=14",
     ];
 
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(15);
@@ -108,6 +108,10 @@ internal sealed class ReleasedProgram
             $"The released version, commit {commit}, is not in this clone. Type `git fetch --unshallow`, then run the tests again.",
             ServerBinary.Root, "git", ["-c", "safe.directory=*", "archive", "-o", tar, commit, .. Sources]);
         await TarFile.ExtractToDirectoryAsync(tar, work, overwriteFiles: true);
+        string settings = Path.Combine(work, "Directory.Build.props"); // the release's own .NET may not be installed
+        string framework = $">net{Environment.Version.Major}.0<";
+        await File.WriteAllTextAsync(
+            settings, (await File.ReadAllTextAsync(settings)).Replace(">net10.0<", framework, StringComparison.Ordinal));
         await RunAsync($"The released version could not be built in {work}.", work, "dotnet", BuildArguments);
         Directory.Move(Path.Combine(work, "built"), built); // the folder appears complete or not at all
         Directory.Delete(work, recursive: true);

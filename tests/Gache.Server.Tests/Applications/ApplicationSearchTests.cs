@@ -127,8 +127,8 @@ public sealed class ApplicationSearchTests(ApplicationSearchTests.Neighbours nei
         int count = 100;
         while (await client.AskLineAsync($"HSET d:{count} t {Words(count)}") == ":1") count++;
         Assert.InRange(count * Words(count).Length, 0, 300 << 10);
-        await PlayAsync(client, $"HSET d:more t {Words(0)} => -OOM\nFT.SEARCH i * LIMIT 0 0 => [:{count}]\nFT.DROPINDEX i => OK");
-        await Polling.UntilAsync(async () => await client.AskLineAsync($"HSET d:more t {Words(0)}") == ":1");
+        await PlayAsync(client, $"HSET d:9999 t {Words(9999)} => -OOM\nFT.SEARCH i * LIMIT 0 0 => [:{count}]\nFT.DROPINDEX i => OK");
+        await Polling.UntilAsync(async () => await client.AskLineAsync($"HSET d:9999 t {Words(9999)}") == ":1");
         await neighbours.CheckAsync();
 
         static string Words(int document) => string.Join(',', Enumerable.Range(0, 30).Select(i => $"w{document}x{i}"));

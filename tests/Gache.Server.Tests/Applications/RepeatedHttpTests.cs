@@ -15,12 +15,16 @@ public sealed class RepeatedHttpTests
         typeof(OrderedListingTests), typeof(CollectionValueTests), typeof(ItemPageTests),
     ];
 
-    /// <summary>The tests that use clients without a login, store keys by themselves, or have a node that knows no logins yet.</summary>
+    /// <summary>The tests that set up their own clients, keys, slots or users, or whose node knows no logins yet.</summary>
     private static readonly string[] LeftOut =
     [
+        "BatchTests.A_batch_under_way_ends_only_if_the_user_loses_a_right_that_it_needs",
         "BatchTests.A_body_in_another_encoding_is_told_to_send_UTF_8",
+        "BatchTests.A_line_that_follows_from_a_refused_one_is_not_carried_out_in_a_later_window_either",
         "CollectionValueTests.A_scan_at_a_follower_finds_a_type",
+        "CollectionValueTests.Conditions_counters_and_Redis_reads_pack_nothing",
         "ItemPageTests.Large_packed_values_come_in_pages_too",
+        "TxnTests.A_slot_that_leaves_refuses_new_transactions_but_no_repeat",
         "WatchTests.A_browser_whose_watch_cannot_begin_yet_is_told_to_reconnect",
     ];
 
