@@ -51,7 +51,7 @@ public sealed class ApplicationUserTests
     [Fact]
     public async Task An_administrator_goes_on_to_another_application_and_is_told_about_a_mistyped_user()
     {
-        await using ApplicationCluster cluster = await StartAsync();
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
         await cluster.AddAsync("shop");
         RespClient blog = await cluster.LogInAsync(0, await cluster.AddAsync("blog"));
 
