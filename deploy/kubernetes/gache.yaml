@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 34e28aeeab77510f
+# Written by ./render from ../helm. Checksum: 19df16ad049c32b8
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

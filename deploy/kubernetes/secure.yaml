@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 08dbd3bce482630b
+# Written by ./render from ../helm. Checksum: d30ca4edf0092705
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -72,7 +72,7 @@ public sealed class AspNetCoreTests
         WebApplication application = builder.Build();
         application.UseSession();
         application.MapGet("/login", (HttpContext context, string name) => context.Session.SetString("name", name));
-        application.MapGet("/who", (HttpContext context) => context.Session.GetString("name"));
+        application.MapGet("/who", (HttpContext context) => context.Session.GetString("name") ?? "");
         application.MapGet("/computed", (HybridCache cache) => cache.GetOrCreateAsync("computed", static _ => ValueTask.FromResult(Guid.NewGuid().ToString())).AsTask());
         application.MapGet("/forget", async (HybridCache cache) =>
         {
