@@ -52,9 +52,11 @@ internal sealed class OptionsFile
         folder.WriteLines(Name, [DataFolder.Format, ClusterSettings.OfDefaults(KeptDefaults.None).ToBase64()]);
 
     /// <summary>Makes this node's options those of the cluster, durably. Call this only while it is the cluster's only node.</summary>
+    /// <remarks>The data may need a present <c>--overflow</c>. The running node changes that option once it knows its size.</remarks>
     public void Publish(DateTimeOffset now)
     {
-        live.Publish(ClusterOption.All, now);
+        bool hasOverflow = ClusterOption.OverflowIn(live.Known.Cluster) is not null;
+        live.Publish(ClusterOption.All.Where(option => !hasOverflow || option != ClusterOption.Overflow), now);
         Write();
     }
 
