@@ -222,6 +222,7 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
     {
         await AskAsync("RPUSH pings a b ping c d");
         await OpenAsync(Page, "pings", db: 0);
+        await Page.ShowsAsync(".items", "ping");
         await Page.EnterAsync("#filter", "ping");
         await Page.UntilAsync("document.querySelectorAll('.items tbody tr').length === 1");
         await Page.ClickAsync("[data-change=edit]");
@@ -235,15 +236,15 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
     [Fact]
     public async Task A_member_that_is_corrected_after_a_lost_answer_is_stored_once()
     {
-        await AskAsync("SADD tags old");
-        await ChooseAsync("tags", row: 0, "edit");
+        await AskAsync("SADD labels old");
+        await ChooseAsync("labels", row: 0, "edit");
         await Page.FillAsync("#text", "new1");
         await LoseAnswerAsync("EVAL");
         await SaveAsync(Page, "#notice", "May have been saved");
         await Page.FillAsync("#text", "new2");
         await SaveAsync(Page, ".items", "new2");
         await Page.UntilAsync("editor.hidden");
-        Assert.Equal((":1", ":1"), (await AskAsync("SCARD tags"), await AskAsync("SISMEMBER tags new2")));
+        Assert.Equal((":1", ":1"), (await AskAsync("SCARD labels"), await AskAsync("SISMEMBER labels new2")));
     }
 
     [Theory]
