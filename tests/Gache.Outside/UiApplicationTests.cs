@@ -46,7 +46,7 @@ public sealed class UiApplicationTests(UiApplicationTests.Shop shop) : IClassFix
         Assert.DoesNotContain("All is well", await Page.TextAsync("#health"), StringComparison.Ordinal);
         await Page.ViewAsync("top");
         await Page.ShowsAsync("#totals", "Keys outside applications");
-        await Page.ShowsAsync("#top-applications", "full\t2\t1");
+        await Page.ShowsAsync("#top-applications", "full\n\t2\t1");
 
         await Page.ReloadByAsync(() => Page.RunAsync("app.value = 'full'; app.dispatchEvent(new Event('change'))"));
         await Page.ShowsAsync("#top-largeKeys", "big");

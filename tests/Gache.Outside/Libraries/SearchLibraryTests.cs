@@ -32,17 +32,13 @@ public sealed class SearchLibraryTests
     [Fact]
     public async Task The_libraries_work_in_an_application_beside_its_twin()
     {
-        await using Shard shard = await Shard.StartAsync(1, [.. Options, "--requirepass", Password]);
-        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", Password) } };
+        await using Shard shard = await Shard.StartWithPasswordAsync(Password, Options);
         await Task.WhenAll(RunInAsync("shop"), RunInAsync("twin"));
 
         async Task RunInAsync(string name)
         {
             using var folder = new TestFolder();
-            using var options = new StringContent("{}");
-            using HttpResponseMessage added = await http.PutAsync($"http://{shard.First.Api}/apps/{name}", options);
-            JsonNode login = JsonNode.Parse(await added.Content.ReadAsStringAsync())!;
-            await RunLibrariesAsync(folder, $"redis://:{login["password"]}@{shard.First.Api}");
+            await RunLibrariesAsync(folder, $"redis://:{await shard.AddApplicationAsync(name)}@{shard.First.Api}");
         }
     }
 

@@ -67,7 +67,8 @@ public sealed class ZoneTests : IAsyncDisposable
 
     private async Task StartAsync()
     {
-        Dictionary<string, string> variables = new() { ["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Sources) };
+        Directory.CreateSymbolicLink(shard.Folder["node_modules"], await NpmPackages.FindOrInstallAsync(Sources));
+        File.Copy(Path.Combine(Sources, "main.mjs"), shard.Folder["main.mjs"]); // an ES module must lie beside its packages
         foreach (Node node in shard.Nodes)
         {
             node.More = ["--zone", $"zone-{node.Name}"];
@@ -79,7 +80,7 @@ public sealed class ZoneTests : IAsyncDisposable
         {
             Balancer proxy = await Balancer.StartHaproxyInZoneAsync(shard, node);
             int port = Ports.Free();
-            var shop = new ChildProcess("shop", "node", ["main.js", $"{port}", $"{proxy.Port}"], Sources, variables);
+            var shop = new ChildProcess("shop", "node", ["main.mjs", $"{port}", $"{proxy.Port}"], shard.Folder.Path);
             zones.Add(new Zone(node, proxy, shop, $"http://127.0.0.1:{port}/"));
         }
 

@@ -1,8 +1,8 @@
 // A web application with sessions in Redis. POST puts an item into the visitor's cart, and each answer is the number of items.
-const { createServer } = require('http')
-const { RedisStore } = require('connect-redis')
-const session = require('express-session')
-const { createClient } = require('redis')
+import { createServer } from 'node:http'
+import { RedisStore } from 'connect-redis'
+import session from 'express-session'
+import { createClient } from 'redis'
 
 const [port, redisPort] = process.argv.slice(2).map(Number)
 const client = createClient({ socket: { host: '127.0.0.1', port: redisPort } }).on('error', error => console.log(String(error)))
