@@ -6,7 +6,7 @@ namespace Gache.Outside;
 /// <summary>Sends the requests that <c>/docs</c> offers, in the order of the page, from a follower that would redirect them.</summary>
 public sealed class DocsPageTests : IAsyncLifetime
 {
-    private const string Response = "[role=dialog] [aria-label=Response]";
+    private const string Response = "section[aria-label=Response]";
 
     /// <summary>The operations that are clicked unless <c>GACHE_DOCS_CLICKS=all</c>. Scalar needs a second to draw each one.</summary>
     private static readonly string[] Clicked =
