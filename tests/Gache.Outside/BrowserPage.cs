@@ -46,8 +46,12 @@ internal sealed class BrowserPage : IAsyncDisposable
                       reportError(new Error(`${refusal.effectiveDirective} has refused ${refusal.blockedURI}`)))
                     """,
             });
-            JsonElement tabs = await browser.CallAsync("browsingContext.getTree", new { });
-            return new BrowserPage(browser, new BrowserRoutes(folder), tabs.GetProperty("contexts")[0], isFirstTab: true);
+
+            // In Firefox's own first tab the address bar has the focus, so no key would press a button.
+            JsonElement tab = BrowserSetup.Current.IsFirefox
+                ? await browser.CallAsync("browsingContext.create", new { type = "tab" })
+                : (await browser.CallAsync("browsingContext.getTree", new { })).GetProperty("contexts")[0];
+            return new BrowserPage(browser, new BrowserRoutes(folder), tab, isFirstTab: true);
         }
         catch
         {
