@@ -37,7 +37,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await Wait.UntilAsync("each shard has a leader", async () => await CountAsync("""[...document.querySelectorAll('[data-label="Role"]')].filter(cell => cell.innerText === 'leader')""") == 3, Long);
         await Wait.UntilAsync("the versions of all nodes are there", async () => await CountAsync("""[...document.querySelectorAll('[data-label="Version"]')].filter(cell => /\d/.test(cell.innerText))""") == 9, Long);
         await page.ShowsAsync("#charts", "Requests per second");
-        await page.ShowsAsync("#next", $"gache cluster show --at {First.Api}");
+        await page.ShowsAsync("#next", $"gache cluster show --at {await page.RunAsync("location.host")}");
 
         await page.ViewAsync("keys");
         await SetAsync("seen:a:1", "one");
@@ -182,7 +182,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#value", "This key does not exist any more. This was its last value:");
         await page.ShowsAsync("#value pre", "last words");
         Assert.DoesNotContain("expires in", await page.TextAsync("#value"), StringComparison.Ordinal);
-        Assert.Equal($"curl -L --data-raw 'last words' {First.Api}/key/brief", (await page.RunAsync("[...document.querySelectorAll('#value .line code')].map(line => line.innerText).join()")).GetString());
+        Assert.Equal($"curl -L --data-raw 'last words' {await page.RunAsync("location.host")}/key/brief", (await page.RunAsync("[...document.querySelectorAll('#value .line code')].map(line => line.innerText).join()")).GetString());
     }
 
     [Fact]
@@ -247,7 +247,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     [Fact]
     public async Task A_killed_leader_is_told_within_two_seconds_and_the_page_recovers()
     {
-        await using BrowserPage page = await OpenAsync("#cluster");
+        await using BrowserPage page = await OpenAsync("#cluster", staysAtNode: true);
         await page.ShowsAsync("#sentence", "All is well");
         await IsFastAsync(Soon, async () =>
         {
@@ -269,6 +269,12 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
 
         // The node that the page came from.
         await First.Process.KillAsync();
+        if (BrowserSetup.Current.IsBehindHaproxy)
+        {
+            await page.ShowsAsync("#sentence", "This node is not accepting requests"); // HAProxy answers with 503
+            return;
+        }
+
         await page.ShowsAsync("#sentence", "This node does not answer.");
         await page.ShowsAsync("#slots", "This information is from the node's last report, at ");
         await page.ShowsAsync("#shards", "this node does not answer");
@@ -578,10 +584,10 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     private static async Task<string?> ColourAsync(BrowserPage page, string selector, string property) =>
         (await page.RunAsync($"getComputedStyle(document.querySelector('{selector}')).{property}")).GetString();
 
-    private async Task<BrowserPage> OpenAsync(string hash = "", string language = "en-US")
+    private async Task<BrowserPage> OpenAsync(string hash = "", string language = "en-US", bool staysAtNode = false)
     {
         BrowserPage page = await BrowserPage.OpenAsync(Cluster.Folder[$"browser{Guid.NewGuid():N}"], language);
-        await page.GoToAsync($"{First.Url}/ui{hash}");
+        await page.GoToAsync($"{First.Url}/ui{hash}", staysAtNode);
         return page;
     }
 
