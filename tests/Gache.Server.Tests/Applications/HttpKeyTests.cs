@@ -185,11 +185,13 @@ public sealed partial class HttpKeyTests(HttpKeyTests.SharedCluster shared) : IC
     [InlineData(Spread)]
     public async Task The_client_needs_only_the_password_to_find_owners_take_locks_and_release_answers(string options)
     {
-        string password = await cluster.AddAsync($"client{options.Length}", options);
+        // The metrics lag, so the answers of earlier tests could not be told from those of this one.
+        await using ApplicationCluster own = await ApplicationCluster.StartAsync();
+        string password = await own.AddAsync("client", options);
         var redirects = new RedirectCounter();
         using var client = new GacheClient(new GacheClientOptions
         {
-            Addresses = $"http://{cluster.Nodes.Api(0)},http://{cluster.Nodes.Api(1)}",
+            Addresses = $"http://{own.Nodes.Api(0)},http://{own.Nodes.Api(1)}",
             Password = password,
             WrapHandler = handler => redirects.Around(handler),
         });
@@ -198,7 +200,7 @@ public sealed partial class HttpKeyTests(HttpKeyTests.SharedCluster shared) : IC
         string[] names = [.. Enumerable.Range(0, 200_000).Select(static i => $"k{i}").Where(static name => SlotOf(name) == SlotOf("k1"))
             .DistinctBy(static name => name.Length)];
         await client.GetAsync("first", Cancel);
-        long expected = await KeptAsync(0) + await KeptAsync(1) + (options is Spread ? names.Length : 1);
+        long expected = options is Spread ? names.Length : 1;
         for (int round = 0; round < 10; round++)
             foreach (string name in names) await client.AddAsync(name, cancel: Cancel);
 
@@ -212,7 +214,7 @@ public sealed partial class HttpKeyTests(HttpKeyTests.SharedCluster shared) : IC
         static int SlotOf(string name) => Store.Slots.Slot.Of(Encoding.ASCII.GetBytes(name));
 
         async Task<long> KeptAsync(int node) =>
-            long.Parse(KeptAnswers().Match(await cluster.GetTextAsync(node, "/metrics")).Groups[1].Value, provider: null);
+            long.Parse(KeptAnswers().Match(await own.GetTextAsync(node, "/metrics")).Groups[1].Value, provider: null);
     }
 
     [Fact]
