@@ -182,7 +182,9 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#value", "This key does not exist any more. This was its last value:");
         await page.ShowsAsync("#value pre", "last words");
         Assert.DoesNotContain("expires in", await page.TextAsync("#value"), StringComparison.Ordinal);
-        Assert.Equal($"curl -L --data-raw 'last words' {await page.RunAsync("location.host")}/key/brief", (await page.RunAsync("[...document.querySelectorAll('#value .line code')].map(line => line.innerText).join()")).GetString());
+        Assert.Equal(
+            $"curl -L --data-raw 'last words' {await page.RunAsync("location.host")}/key/brief",
+            (await page.RunAsync("[...document.querySelectorAll('#value .line code')].map(line => line.innerText).join()")).GetString());
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Store;
 
 namespace Gache.Commands.Types;
 
@@ -20,5 +21,13 @@ public sealed record CommandTemplate(string Name, params IReadOnlyList<string> A
         command[keyAt] = key;
         for (int i = 0; i < Arguments.Count; i++) command[keyAt + 1 + i] = Encoding.UTF8.GetBytes(Arguments[i]);
         return command;
+    }
+
+    /// <summary>Returns the command on a stored key, in that key's database.</summary>
+    public Invocation On(ReadOnlyMemory<byte> key)
+    {
+        (int database, ReadOnlyMemory<byte> name) = Databases.Split(key);
+        byte[][] arguments = For(name.ToArray());
+        return new(CommandTable.Find(arguments[0])!, RespArgs.Of([.. arguments])) { Database = database };
     }
 }

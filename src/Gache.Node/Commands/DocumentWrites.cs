@@ -69,8 +69,7 @@ internal sealed class DocumentWrites(ApiSettings settings, Router router, ByteBu
             if (hasRevision) return (local.Collection is { Kind: ValueKind.Json }, null);
         }
 
-        (int database, ReadOnlyMemory<byte> name) = Databases.Split(key.ToArray());
-        var type = new Invocation(CommandTable.Find("TYPE"u8)!, RespArgs.Of("TYPE"u8.ToArray(), name)) { Database = database };
+        Invocation type = new CommandTemplate("TYPE").On(key);
         (ReadOnlyMemory<byte> reply, Declined? why) = await CallAsync(permit, own, type).ConfigureAwait(false);
         return (reply.Span.SequenceEqual(DocumentType), why);
     }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Gache.Commands;
 using Gache.Commands.Types;
-using Gache.Store;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 
@@ -25,15 +24,7 @@ internal sealed record ItemPage(CollectionSize Size, List<ReadOnlyMemory<byte>[]
             Paging.ByScan => type.PageCommand(start.Position, (uint)count + (uint)Math.Min(start.Within, ScanQuery.MaxKeysOfPage)),
             Paging.ById => type.PageCommand(new UInt128(start.Position, start.Within), (uint)count + 1), // one more for the next cursor
         };
-        return [Command(size, key), Command(page, key)];
-    }
-
-    /// <summary>Returns a command on a key.</summary>
-    public static Invocation Command(CommandTemplate template, byte[] key)
-    {
-        (int database, ReadOnlyMemory<byte> name) = Databases.Split(key);
-        byte[][] arguments = template.For(name.ToArray());
-        return new(CommandTable.Find(arguments[0])!, RespArgs.Of([.. arguments])) { Database = database };
+        return [size.On(key), page.On(key)];
     }
 
     /// <summary>Makes the page from the replies to <see cref="CommandsFor"/>, in version 2 of the protocol.</summary>

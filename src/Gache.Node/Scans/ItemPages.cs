@@ -51,7 +51,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         {
             int maxBytes = count == 1 ? settings.MaxHeldBytes : Math.Min(settings.MaxHeldBytes, ScanQuery.MaxBytesOfPage);
             Invocation[] reading = from is { } known ? ItemPage.CommandsFor(key, known, count) : [];
-            var call = new CommandCall([ItemPage.Command(new("TYPE"), key), .. reading])
+            var call = new CommandCall([new CommandTemplate("TYPE").On(key), .. reading])
             {
                 IsTransaction = true, Options = new CallOptions(IsVersion3: false, settings.MaxValueBytes, maxBytes),
             };

@@ -30,5 +30,5 @@ internal sealed class ClientSpeed
     /// <summary>Rests, unless the clients have to hurry. A client calls it between two requests.</summary>
     public Task RestAsync() => isLongForm || Environment.TickCount64 < Volatile.Read(ref hurriesUntil)
         ? Task.CompletedTask
-        : Task.WhenAny(Volatile.Read(ref hurried).Task.WaitAsync(Rest));
+        : Task.WhenAny(Volatile.Read(ref hurried).Task.WaitAsync(Rest)); // WhenAny does not throw at the timeout
 }

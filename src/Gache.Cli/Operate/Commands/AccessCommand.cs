@@ -107,8 +107,9 @@ internal sealed class AccessCommand
                 if (!made.IsSuccess) return terminal.Refuse(made.ExitCode, made.Words);
                 if (made.Read(Wire.Default.UserJson) is not { } now) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
                 foreach (string prefix in rights.Read.Concat(rights.Write).Distinct().Where(HasNoEnd))
-                    await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To avoid that, end the prefix with /",
-                        CancellationToken.None).ConfigureAwait(false);
+                    await terminal.Errors.WriteLineAsync(
+                        $"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. "
+                        + "To avoid that, end the prefix with /", CancellationToken.None).ConfigureAwait(false);
                 if (password is not null || (now.Tokens.Length == 0 && user != Anyone))
                     return await TokenAsync(parse, client, cancel).ConfigureAwait(false);
                 if (user != Anyone)
@@ -349,7 +350,8 @@ internal sealed class AccessCommand
         }
 
         string missing = have == nodes.Length ? "" : ". A node that is unreachable gets the change before it serves clients again";
-        await terminal.Errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{done}: in effect at {have} of {nodes.Length} nodes{missing}"),
+        await terminal.Errors.WriteLineAsync(
+            string.Create(CultureInfo.InvariantCulture, $"{done}: in effect at {have} of {nodes.Length} nodes{missing}"),
             CancellationToken.None).ConfigureAwait(false);
         return ToolExitCode.Done;
     }

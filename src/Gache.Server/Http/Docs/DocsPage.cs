@@ -16,10 +16,9 @@ namespace Gache.Server.Http.Docs;
 /// </remarks>
 internal sealed class DocsPage(ApiSettings settings)
 {
-    private static readonly string Start = ScalarStart.Script;
-
     private static readonly string Policy =
-        $"default-src 'none'; script-src 'self' 'sha256-{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(Start)))}'; "
+        "default-src 'none'; "
+        + $"script-src 'self' 'sha256-{Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(ScalarStart.Script)))}'; "
         + "style-src 'unsafe-inline'; img-src 'self' data:; font-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'";
 
     private const string Style =
@@ -52,7 +51,8 @@ internal sealed class DocsPage(ApiSettings settings)
         page.Append("<h2 id=errors>Errors</h2><table><tr><th>status<th>code<th>what<th>outcome<th>retryable");
         foreach (Problem problem in ProblemTable.All)
             Row(page, problem.Status.ToString(CultureInfo.InvariantCulture), Code(problem.Code), Text(problem.Title), problem.Outcome, problem.IsRetryable ? "yes" : "no");
-        page.Append(CultureInfo.InvariantCulture, $"</table></div><script src={ScalarScript.Path}></script><script>{Start}</script></html>\n");
+        page.Append(CultureInfo.InvariantCulture,
+            $"</table></div><script src={ScalarScript.Path}></script><script>{ScalarStart.Script}</script></html>\n");
         return page.ToString();
     }
 
