@@ -95,6 +95,7 @@ internal sealed class ClientMonitor
             session.LogOperation("MONITOR", "");
             var monitor = new ClientMonitor(session);
             await monitor.ReadAsync(TimeSpan.Zero, AllNodes.Timeout).ConfigureAwait(false); // turns the feeds on before the OK
+            await monitor.sources[default].Reading!.ConfigureAwait(false); // only other nodes may be silent
             session.Monitor = monitor;
             _ = monitor.KeepFeedsAsync();
         }

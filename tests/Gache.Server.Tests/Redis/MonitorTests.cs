@@ -88,6 +88,23 @@ public sealed partial class MonitorTests
     }
 
     [Fact]
+    public async Task The_feed_of_a_busy_node_is_on_before_the_monitor_gets_its_reply()
+    {
+        var clock = new HastyClock();
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { Time = clock });
+        using var server = new PipedServer(node);
+        MonitorFeed feed = node.Host.Parts.Commands.Monitor;
+        server.Server.AllNodes.ReplyLaterTo(NodeQuestion.ReadMonitor, async position =>
+        {
+            await Task.Delay(100, TestContext.Current.CancellationToken); // longer than any timeout of that clock
+            return feed.Read(Scope.Ordinary, position.Span, clock);
+        });
+
+        await using PipedClient monitor = server.Connect();
+        Assert.Equal(("+OK", true), (await monitor.AskAsync("MONITOR"), feed.IsOn));
+    }
+
+    [Fact]
     public async Task A_slow_monitor_keeps_the_feed_on_until_its_lines_are_overwritten()
     {
         var clock = new HastyClock();
