@@ -113,7 +113,7 @@ public sealed class BuiltProgramTests : IAsyncLifetime
         (int code, _, string errors) = await script.RunAsync(Cancel, "/usr/bin/env", null, $"PATH={PathWithoutDotnet()}", script.Path);
 
         Assert.Equal(127, code);
-        Assert.Contains(".NET runtime 10", Assert.Single(errors.TrimEnd().Split('\n')), StringComparison.Ordinal);
+        Assert.Contains(".NET runtime 11", Assert.Single(errors.TrimEnd().Split('\n')), StringComparison.Ordinal);
     }
 
     [Fact]
