@@ -126,6 +126,10 @@ internal sealed class CostTally(KeyValueStore store)
         var limit = Limit.OfQuota(store.QuotaBytesOf(owner.Id) - madeBytes, owner.MaxBytes);
         QuotaUse quota = cost.Quota ?? new(owner.Id, limit, facts.IsMade ? madeBytes : cost.Bytes, BigGroup: null);
         if (!hasNewValue) quota = quota with { GrowthBytes = quota.GrowthBytes - (now.Bytes - old.Bytes) };
+
+        // Writes can get from near the quota to its end before the next status. Without a count, each small key would be refused then.
+        // A cache is always near its quota, so it is counted only when a write needs that.
+        if (grows && owner.Evict is null && quota.GrowthBytes >= limit.BytesUntilNear) store.Groups.Want(owner.Id);
         KeyGroup? big = quota.BigGroup ?? (grows ? FindBigGroup(owner.Id, limit, quota.GrowthBytes, key, old, now) : null);
         cost.Quota = quota with { BigGroup = big };
     }
