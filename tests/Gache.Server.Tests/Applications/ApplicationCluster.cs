@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.Json;
@@ -87,6 +88,20 @@ internal sealed class ApplicationCluster : IAsyncDisposable
             string command = line.Split(" => ")[0], played = $"{command} => {await client.AskLineAsync(command)}";
             Assert.True(played.StartsWith(line, StringComparison.Ordinal), played);
         }
+    }
+
+    /// <summary>Sends an application's <c>INFO</c>, and returns a reply that has the present figures of both nodes.</summary>
+    /// <remarks>The node uses older figures if a store takes 125 ms, or the other node 250 ms. So a slow reply does not count.</remarks>
+    public static async Task<string> ReadInfoAsync(RespClient client, string line)
+    {
+        string info = "";
+        await Polling.UntilAsync(async () =>
+        {
+            long began = Stopwatch.GetTimestamp();
+            info = await client.AskLineAsync(line);
+            return Stopwatch.GetElapsedTime(began) < TimeSpan.FromMilliseconds(100);
+        });
+        return info;
     }
 
     public async ValueTask DisposeAsync()

@@ -59,9 +59,9 @@ public sealed class ApplicationTests
             SELECT 3 => OK
             MSET {"{a}1"} 1 {"{b}1"} 1 => OK
             """);
-        string info = await shop.AskLineAsync("INFO");
+        string info = await ReadInfoAsync(shop, "INFO");
         Assert.Matches("(?s)redis_mode:standalone.*connected_clients:1.*used_memory:[1-9].*db3:keys=2,", info);
-        Assert.Contains("db3:keys=2,", await shop.AskLineAsync("INFO keyspace"), StringComparison.Ordinal);
+        Assert.Contains("db3:keys=2,", await ReadInfoAsync(shop, "INFO keyspace"), StringComparison.Ordinal);
         Assert.Contains(" db=3 ", await shop.AskLineAsync("CLIENT INFO"), StringComparison.Ordinal);
         Assert.DoesNotContain("process_id", await shop.AskLineAsync("EVAL return(redis.call('INFO')) 0"), StringComparison.Ordinal);
         await PlayAsync(admin, """

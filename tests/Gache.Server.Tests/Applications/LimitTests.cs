@@ -273,6 +273,6 @@ public sealed class LimitTests
     }
 
     private static async Task<long> UsedBytesAsync(RespClient client) => long.Parse(
-        Regex.Match(await client.AskLineAsync("INFO memory keyspace"), @"used_memory:(\d+)").Groups[1].Value,
+        Regex.Match(await ReadInfoAsync(client, "INFO memory keyspace"), @"used_memory:(\d+)").Groups[1].Value,
         System.Globalization.CultureInfo.InvariantCulture);
 }

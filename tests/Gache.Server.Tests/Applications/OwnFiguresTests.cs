@@ -33,7 +33,7 @@ public sealed class OwnFiguresTests
         foreach (RespClient client in shop)
         {
             string info = "";
-            await Polling.UntilAsync(async () => FigureIn(info = await client.AskLineAsync("INFO all"), "expired_keys") == 1
+            await Polling.UntilAsync(async () => FigureIn(info = await ReadInfoAsync(client, "INFO all"), "expired_keys") == 1
                 && FigureIn(info, "evicted_keys") + FigureIn(info, "db1:keys") == 40);
             Assert.Equal((3, 2, 2), (FigureIn(info, "keyspace_hits"), FigureIn(info, "keyspace_misses"), FigureIn(info, "db0:keys")));
             Assert.Equal((2, 1), (FigureIn(info, "cmdstat_get:calls"), FigureIn(info, "errorstat_WRONGTYPE:count")));
@@ -93,8 +93,15 @@ public sealed class OwnFiguresTests
         for (int i = 0; i < all.Count; i++)
         {
             await PlayAsync(all[i].Client, "ECHO last => \"last\"");
-            foreach (string line in (string[])["SELECT", $@"\[3 127.*EVAL.*,{i}\)", $@"\[3 lua\] .SET. .k. .{i}.", "last"])
-                Assert.Matches(line, await all[i].Monitor.ReadAsync());
+            List<string> lines = [];
+            while (lines.Count < 4) lines.Add(await all[i].Monitor.ReadAsync());
+
+            // The script's line comes from the key's node. A monitor waits only 100 ms for a node, so that line has no fixed place.
+            string ofScript = Assert.Single(lines, static line => line.Contains(" lua] ", StringComparison.Ordinal));
+            Assert.Matches($@"\[3 lua\] .SET. .k. .{i}.", ofScript);
+            lines.Remove(ofScript);
+            foreach ((string line, string expected) in lines.Zip(["SELECT", $@"\[3 127.*EVAL.*,{i}\)", "last"]))
+                Assert.Matches(expected, line);
         }
     }
 
