@@ -34,7 +34,9 @@ public sealed class MigrationTests
             [(shop, "shop", intoShop), (blog, "blog", intoBlog), (root, "root", intoRoot)])
         {
             await UntilAsync(run, client, "DBSIZE", ":5");
-            await PlayAsync(client, $"MGET a d old => [\"{name}\" \"{name}\" \"{name}\"]\nSELECT 3 => OK\nLLEN q => :2\nSELECT 0 => OK");
+            await PlayAsync(client, $"MGET a d old => [\"{name}\" \"{name}\" \"{name}\"]\nSELECT 3 => OK");
+            await UntilAsync(run, client, "LLEN q", ":2"); // a later write, which may go to the other shard
+            await PlayAsync(client, "SELECT 0 => OK");
         }
 
         Assert.Contains("--abort --app shop", await cluster.TypeAsync($"import --from 127.0.0.1:{first.Port} --app shop", 1));
