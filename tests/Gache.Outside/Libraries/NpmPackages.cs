@@ -20,7 +20,8 @@ internal static class NpmPackages
 
     private static async Task InstallAsync(string sources, string installed)
     {
-        string work = Directory.CreateDirectory($"{installed}.{Environment.ProcessId}").FullName;
+        // Several tests of one process may install the same packages at once.
+        string work = Directory.CreateDirectory($"{installed}.{Guid.NewGuid():N}").FullName;
         try
         {
             foreach (string file in Manifests) File.Copy(Path.Combine(sources, file), Path.Combine(work, file), overwrite: true);
@@ -30,7 +31,7 @@ internal static class NpmPackages
         }
         catch (IOException) when (Directory.Exists(installed))
         {
-            // Another test process was faster.
+            // Another test was faster.
         }
         finally
         {
