@@ -180,6 +180,7 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
         await AskAsync("HSETEX ann EX 5000 FIELDS 1 city Rome", db: 4);
         await Page.ClickAsync("[data-field=gone] + td [data-change=remove]");
         await Page.ClickAsync(".change button.bad");
+        await Page.UntilAsync("!document.querySelector('.change')"); // the answer moves the focus, and the watch may be faster
         await Page.ShowsAsync("#value .facts", "1 field");
         await Page.RunAsync("text.focus()");
 
@@ -211,7 +212,7 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
         Assert.Equal("j2 j3 j4 j5 j6", await ListAsync("q"));
         Assert.Equal("", await Page.TextAsync("#overwrite"));
 
-        await Page.ShowsAsync(".items tbody tr", "j2");
+        await Page.ShowsAsync(".items", "4\tj6"); // the page may show the list between the pop and the push for a second
         await Page.ClickAsync(".items tbody tr:nth-child(2) [data-change=edit]");
         await SaveAsync(Page, ".items", "1\tmine");
         Assert.Equal("j2 mine j4 j5 j6", await ListAsync("q"));
