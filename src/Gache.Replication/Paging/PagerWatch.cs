@@ -56,6 +56,8 @@ internal sealed class PagerWatch
         bool fits = !space.Data.MayExceed(memoryBytes) && store.Bytes - store.PreimageBytes <= wholeBytes;
         long budgetBytes = fits ? WholeBytesOf(memoryBytes) + (memoryBytes / 8) : BudgetOf(memoryBytes, state.Options);
         store.Pager.BudgetBytes = Math.Min(budgetBytes, state.Options.MaxResidentBytes);
+        bool lendsBuffers = !fits && budgetBytes <= state.Options.MaxResidentBytes;
+        store.Pager.BufferReserveBytes = lendsBuffers ? BufferBytesOf(memoryBytes, state.Options) : 0;
         store.EndStep();
         if (hasLogged || !store.Pager.IsInUse) return;
         hasLogged = true;
@@ -68,9 +70,11 @@ internal sealed class PagerWatch
     public static long BudgetOf(long memoryBytes, ReplicaOptions options)
     {
         long historyBytes = Math.Min(options.HistoryBytes, memoryBytes / ChangeHistory.ShareOfMemory) / 4;
-        long bufferBytes = Math.Min(options.PagerSizes.ReadBytes + (2L * options.PagerSizes.WriteBytes), memoryBytes / 4);
-        return memoryBytes - historyBytes - bufferBytes;
+        return memoryBytes - historyBytes - BufferBytesOf(memoryBytes, options);
     }
+
+    private static long BufferBytesOf(long memoryBytes, ReplicaOptions options) =>
+        Math.Min(options.PagerSizes.ReadBytes + (2L * options.PagerSizes.WriteBytes), memoryBytes / 4);
 
     /// <summary>Returns the largest store that stays in memory as a whole: the limit and its least reserve.</summary>
     private static long WholeBytesOf(long memoryBytes) => memoryBytes + (memoryBytes / 16);

@@ -61,7 +61,8 @@ internal sealed unsafe partial class BlockForest
         if (link == 0 || LeafLink.IsCold(link) || LeafLink.IsWhole(link) != isTrial) return;
         ref uint used = ref LeafLink.BlockOf(link).Used32;
         if (note.IsPassed) used &= note.Kept;
-        if ((used & Block.WholeBit) == 0) Reduce(ref link, used | note.Kept, isTrial ? used & note.Kept : used);
+        if (!isTrial) Reduce(ref link, used | note.Kept, used);
+        else if ((used & Block.WholeBit) == 0) Reduce(ref link, Admit(LeafLink.BlockOf(link), note.Kept), used & note.Kept);
         else if (!note.IsSecondTrial)
         {
             // The use for which the leaf was read says nothing. It stays whole only if another one follows.
@@ -70,6 +71,21 @@ internal sealed unsafe partial class BlockForest
         }
 
         SettleBlocks();
+    }
+
+    /// <summary>Returns the records that stay after a trial. Most cold keys are read once, so only a second miss admits a key.</summary>
+    /// <remarks>A written key stays at once, because a read often follows. So does the record of a large value, which is small.</remarks>
+    private uint Admit(Block leaf, uint kept)
+    {
+        if (!TakesPartialLeaves || !Trees.IsOfKeys(leaf.Slot)) return leaf.Used32 | kept;
+        uint admitted = 0;
+        for (int i = 0; i < leaf.Count; i++)
+        {
+            bool isCandidate = leaf.IsUsed(i) && (kept & Block.BitOf(i)) == 0;
+            if (isCandidate && (leaf.IsChanged(i) || leaf[i].IsLarge || !pager.Misses.Add(leaf[i].Key))) admitted |= Block.BitOf(i);
+        }
+
+        return kept | admitted;
     }
 
     /// <summary>Returns false if the turn has ended before the last leaf below a link.</summary>

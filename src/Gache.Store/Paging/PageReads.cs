@@ -106,8 +106,8 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
         if (queued.Count > 0 && !begun.First!.Value.Await(pager.Wake)) pager.Wake();
     }
 
-    /// <summary>Frees the buffers that nobody has taken for a while.</summary>
-    public void DropUnused()
+    /// <summary>Frees the buffers that nobody has taken for a while, and the spare ones beyond a size.</summary>
+    public void DropUnused(long keptBytes)
     {
         for (LinkedListNode<PageRead>? node = begun.First; node?.Value is { IsDone: true } read;)
         {
@@ -115,6 +115,8 @@ internal sealed unsafe class PageReads(Pager pager, ScratchPlaces places)
             if (read.IsOld) Drop(read);
             read.IsOld = true;
         }
+
+        buffers.Trim(keptBytes);
     }
 
     public void Clear()

@@ -78,6 +78,7 @@ internal sealed class PagerClock(Pager pager)
     public bool Trim(bool waits, bool movesValues)
     {
         if (pager.Folder is null) return false;
+        toleratedBytes += pager.ReclaimBufferReserve();
         bool hasWork = pager.FileBytes > 0 || pager.Excess > 0;
         if (hasWork)
         {

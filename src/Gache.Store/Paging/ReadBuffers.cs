@@ -38,6 +38,15 @@ internal sealed unsafe class ReadBuffers
         }
     }
 
+    /// <summary>Frees the spare buffers beyond a size.</summary>
+    public void Trim(long keptBytes)
+    {
+        lock (spares)
+        {
+            while ((long)spares.Count * LeafImages.MaxBytes > keptBytes) NativeMemory.Free((void*)spares.Pop());
+        }
+    }
+
     /// <summary>Frees the spare buffers, and all that come back until the next one is taken.</summary>
     public void Clear()
     {
