@@ -26,6 +26,7 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Sessions, Explicit = true)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     [InlineData(BacklogLimit.Overflow, Explicit = true)]
+    [InlineData(BacklogLimit.OverflowOfApplication, Explicit = true)]
     public async Task Sidekiq_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = Path.Combine(Sources, "sidekiq/backlog.rb");
@@ -47,6 +48,7 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Sessions)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     [InlineData(BacklogLimit.Overflow, Explicit = true)]
+    [InlineData(BacklogLimit.OverflowOfApplication, Explicit = true)]
     public async Task Celery_recovers_from_a_backlog(BacklogLimit limit)
     {
         const int Workers = 4;
@@ -69,12 +71,12 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Sessions, Explicit = true)]
     [InlineData(BacklogLimit.None, Explicit = true)]
     [InlineData(BacklogLimit.Overflow, Explicit = true)]
+    [InlineData(BacklogLimit.OverflowOfApplication, Explicit = true)]
     public async Task BullMQ_recovers_from_a_backlog(BacklogLimit limit)
     {
         string program = Path.Combine(Sources, "bullmq/backlog.js");
         await using BacklogTrial trial = await BacklogTrial.StartAsync("BullMQ", limit, "node", program);
         trial.Variables["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "bullmq"));
-        if (limit == BacklogLimit.Overflow) trial.Variables["IS_ON_DISK"] = "1"; // one script cannot read all jobs in its time
         trial.StartWorker("node", program, "work");
         await trial.PauseAsync();
         await trial.FillAsync();
@@ -88,6 +90,8 @@ public sealed class BacklogTests
     [InlineData(BacklogLimit.Disk)]
     [InlineData(BacklogLimit.Quota)]
     [InlineData(BacklogLimit.Sessions)]
+    [InlineData(BacklogLimit.Overflow, Explicit = true)]
+    [InlineData(BacklogLimit.OverflowOfApplication, Explicit = true)]
     public async Task RQ_recovers_from_a_backlog(BacklogLimit limit)
     {
         await using BacklogTrial trial = await BacklogTrial.StartAsync("RQ", limit, Python, "-m", "backlog");
@@ -98,7 +102,7 @@ public sealed class BacklogTests
         for (int n = 0; n < 2; n++) trial.StartWorker(Python, "-m", "backlog", "work");
         await trial.ResumeAsync(jobsInProgress: 2);
         await trial.RetryAsync();
-        await trial.CleanAsync();
+        await trial.CleanAsync(deletesBacklog: false);
     }
 
     /// <summary>Hangfire has no command to pause, so its workers start late.</summary>

@@ -11,8 +11,22 @@ internal sealed class BacklogTrial : IAsyncDisposable
 
     private const int SmallDiskMiB = 450;
 
-    private static readonly int JobsWithoutLimit =
-        int.Parse(Environment.GetEnvironmentVariable("GACHE_BACKLOG_JOBS") ?? "200000", CultureInfo.InvariantCulture);
+    private const int LeastMemoryBytes = 16 << 20;
+
+    private static readonly int? ChosenJobs =
+        Environment.GetEnvironmentVariable("GACHE_BACKLOG_JOBS") is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+
+    private static readonly string[] OverflowOptions = ["--max-memory", $"{LeastMemoryBytes}", "--overflow", .. Shard.Steady];
+
+    /// <summary>So many jobs take a little more than ten times that memory. Each library adds its own fields to the payload.</summary>
+    private static readonly Dictionary<string, int> JobsBeyondMemory = new()
+    {
+        ["Sidekiq"] = 230_000,
+        ["Celery"] = 125_000,
+        ["BullMQ"] = 330_000,
+        ["RQ"] = 290_000,
+        ["Hangfire"] = 200_000,
+    };
 
     private readonly string name;
     private readonly string[] program;
@@ -24,6 +38,8 @@ internal sealed class BacklogTrial : IAsyncDisposable
     private readonly Stopwatch clock = Stopwatch.StartNew();
     private readonly string? password;
     private FullBacklog? full;
+    private string? term; // since the last kill
+    private long peakKilobytes;
 
     private BacklogTrial(string name, string[] program, BacklogLimit limit, Shard shard, Node follower, string? password = null)
     {
@@ -31,6 +47,8 @@ internal sealed class BacklogTrial : IAsyncDisposable
         journal = new JobJournal(shard.Folder["journal"]);
         string login = password is null ? "" : $":{password}@";
         Variables = new() { ["URL"] = $"redis://{login}{Follower.Api}/0", ["JOBS"] = $"{Jobs}" };
+        Variables["PAYLOAD_BYTES"] = IsOnDisk ? "300" : "1000";
+        if (IsOnDisk) Variables["IS_ON_DISK"] = "1";
     }
 
     /// <summary>The environment of the queue's processes.</summary>
@@ -38,9 +56,11 @@ internal sealed class BacklogTrial : IAsyncDisposable
 
     private Node Follower { get; }
 
-    private bool MeetsLimit => limit is not (BacklogLimit.None or BacklogLimit.Overflow);
+    private bool IsOnDisk => limit is BacklogLimit.Overflow or BacklogLimit.OverflowOfApplication;
 
-    private int Jobs => MeetsLimit ? JobsAtLimit : JobsWithoutLimit;
+    private bool MeetsLimit => limit != BacklogLimit.None && !IsOnDisk;
+
+    private int Jobs => MeetsLimit ? JobsAtLimit : ChosenJobs ?? (IsOnDisk ? JobsBeyondMemory[name] : 200_000);
 
     private TimeSpan StepTimeout => Wait.Deadline + TimeSpan.FromMilliseconds(30L * Jobs);
 
@@ -50,12 +70,14 @@ internal sealed class BacklogTrial : IAsyncDisposable
     /// <param name="program">The command that takes the name of a step as its last argument.</param>
     public static async Task<BacklogTrial> StartAsync(string name, BacklogLimit limit, params string[] program)
     {
-        Assert.True(JobsWithoutLimit > 0 && JobsWithoutLimit % 10 == 0, "GACHE_BACKLOG_JOBS must be a multiple of 10");
-        if (limit is BacklogLimit.Quota or BacklogLimit.Sessions) return await StartAsApplicationAsync(name, limit, program);
+        Assert.True(ChosenJobs is null || (ChosenJobs > 0 && ChosenJobs % 10 == 0), "GACHE_BACKLOG_JOBS must be a multiple of 10");
+        if (limit is BacklogLimit.Quota or BacklogLimit.Sessions or BacklogLimit.OverflowOfApplication)
+            return await StartAsApplicationAsync(name, limit, program);
+
         string[] options = limit switch
         {
             BacklogLimit.None => [],
-            BacklogLimit.Overflow => ["--max-memory", "16MiB", "--overflow", .. Shard.Steady],
+            BacklogLimit.Overflow => OverflowOptions,
             BacklogLimit.Disk => ["--max-memory", "32MiB", "--overflow", FullBacklog.Queue, .. Shard.Steady],
             _ => ["--max-memory", "32MiB", .. Shard.Steady],
         };
@@ -87,7 +109,9 @@ internal sealed class BacklogTrial : IAsyncDisposable
 
     public async Task FillAsync()
     {
+        await CheckNodesAsync();
         await RunAsync("fill", MeetsLimit ? static _ => Task.CompletedTask : KillOnRequestAsync);
+        if (IsOnDisk) await CheckSizeAsync();
         if (MeetsLimit) full = await FullBacklog.StartAsync(Follower, limit, password);
         journal.Refresh();
         Assert.Equal(0, journal.Done);
@@ -106,10 +130,13 @@ internal sealed class BacklogTrial : IAsyncDisposable
     public Task RetryAsync() => RunAsync("retry", step => WaitForJobsAsync(Jobs, step));
 
     /// <summary>Waits for the last job, runs the last step, and checks the journal and the nodes.</summary>
-    public async Task CleanAsync()
+    /// <param name="deletesBacklog">False if the program lacks the step "clean".</param>
+    public async Task CleanAsync(bool deletesBacklog = true)
     {
         await WaitForJobsAsync(Jobs, null);
-        await (full?.EndAsync() ?? RunAsync("clean", KillOnRequestAsync));
+        if (full is not null) await full.EndAsync();
+        else if (deletesBacklog && limit != BacklogLimit.OverflowOfApplication) await RunAsync("clean", KillOnRequestAsync);
+        await CheckNodesAsync();
         journal.Refresh();
         Report($"{journal.Done} done, {journal.Retried} retried, {journal.DoneTwice} done twice; term {await shard.TermAsync()}");
         Assert.Equal((Jobs, Jobs / 10), (journal.Done, journal.Retried));
@@ -126,10 +153,11 @@ internal sealed class BacklogTrial : IAsyncDisposable
 
     private static async Task<BacklogTrial> StartAsApplicationAsync(string name, BacklogLimit limit, string[] program)
     {
-        Shard shard = await Shard.StartWithPasswordAsync("root", Shard.Steady);
+        bool overflows = limit == BacklogLimit.OverflowOfApplication;
+        Shard shard = await Shard.StartWithPasswordAsync("root", overflows ? OverflowOptions : Shard.Steady);
         try
         {
-            string password = await shard.AddApplicationAsync("shop", memoryBytes: 24 << 20);
+            string password = await shard.AddApplicationAsync("shop", memoryBytes: overflows ? 0 : 24 << 20);
             return new BacklogTrial(name, program, limit, shard, shard.Nodes[^1], password);
         }
         catch
@@ -137,6 +165,23 @@ internal sealed class BacklogTrial : IAsyncDisposable
             await shard.DisposeAsync();
             throw;
         }
+    }
+
+    private async Task CheckSizeAsync()
+    {
+        double times = await Follower.CountAsync("gache_store_size_bytes") / LeastMemoryBytes;
+        Report($"the jobs take {times:0.00} times the memory");
+        Assert.True(ChosenJobs is not null || times >= 10, $"{Jobs} jobs take only {times:0.00} times the memory");
+    }
+
+    /// <summary>Checks that the disk has caused no election since the last kill, and reports the memory of the nodes.</summary>
+    private async Task CheckNodesAsync()
+    {
+        if (!IsOnDisk) return;
+        string now = await shard.TermAsync();
+        Assert.Equal(term ??= now, now);
+        peakKilobytes = Math.Max(peakKilobytes, shard.Running.Max(static node => ProcessMemory.PeakKilobytes(node.Process)));
+        Report($"term {now}; no node has had more than {peakKilobytes >> 10} MiB");
     }
 
     private async Task AssertSuccessAsync(ChildProcess step) =>
@@ -180,11 +225,13 @@ internal sealed class BacklogTrial : IAsyncDisposable
 
     private async Task KillLeaderAsync()
     {
+        await CheckNodesAsync();
         Node leader = await shard.LeaderAsync();
         if (leader == Follower) await shard.TransferToAsync(leader = shard.First);
         await leader.Process.KillAsync();
         if (await shard.LeaderAsync() == Follower) await shard.TransferToAsync(shard.Running.First(node => node != Follower));
         await leader.StartReadyAsync();
+        if (IsOnDisk) term = await shard.TermAsync();
     }
 
     /// <summary>Waits until so many jobs are done. Fails if a process fails, or if no job is done for two minutes.</summary>

@@ -12,6 +12,9 @@ public enum BacklogLimit
     /// <summary>The nodes have little memory, and most jobs go to disk (P21).</summary>
     Overflow,
 
+    /// <summary>The same, and the jobs belong to an application.</summary>
+    OverflowOfApplication,
+
     /// <summary>Small jobs have filled the memory.</summary>
     Memory,
 

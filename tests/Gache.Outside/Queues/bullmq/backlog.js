@@ -6,7 +6,7 @@ const { setTimeout } = require('timers/promises')
 const { Queue, WaitingError, Worker } = require('bullmq')
 
 const JOBS = Number(process.env.JOBS)
-const PAYLOAD = 'x'.repeat(1000)
+const PAYLOAD = 'x'.repeat(Number(process.env.PAYLOAD_BYTES))
 const BATCH = 1000
 
 const journal = openSync('journal', 'a')
@@ -62,7 +62,7 @@ const steps = {
     await schedule(JOBS, 2 * JOBS, 86_400_000)
     assert.equal(await queue.getDelayedCount(), JOBS)
     console.log('kill the leader')
-    if (process.env.IS_ON_DISK) {
+    if (process.env.IS_ON_DISK) { // one script cannot read all jobs in its time
       for (const state of ['delayed', 'completed']) while ((await queue.clean(0, BATCH, state)).length > 0);
     } else {
       await queue.drain(true) // one script deletes all delayed jobs

@@ -10,7 +10,7 @@ from celery import Celery, chord
 JOBS = int(os.environ['JOBS'])
 WORKERS = int(os.environ['WORKERS'])
 PRODUCERS = 4
-PAYLOAD = 'x' * 1000
+PAYLOAD = 'x' * int(os.environ['PAYLOAD_BYTES'])
 
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 app = Celery('backlog', broker=os.environ['URL'], backend=os.environ['URL'])

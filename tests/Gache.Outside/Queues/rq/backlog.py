@@ -5,10 +5,10 @@ import time
 from datetime import timedelta
 
 from redis import Redis
-from rq import Queue, Worker, get_current_job, suspension
+from rq import Queue, SimpleWorker, Worker, get_current_job, suspension
 
 JOBS = int(os.environ['JOBS'])
-PAYLOAD = 'x' * 1000
+PAYLOAD = 'x' * int(os.environ['PAYLOAD_BYTES'])
 
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 redis = Redis.from_url(os.environ['URL'])
@@ -40,11 +40,14 @@ def note(event, number):
 
 
 def work():
-    Worker([children, queue], connection=redis).work(with_scheduler=True, logging_level='CRITICAL')
+    worker = SimpleWorker if 'IS_ON_DISK' in os.environ else Worker  # a fork for each of so many jobs takes hours
+    worker([children, queue], connection=redis).work(with_scheduler=True, logging_level='CRITICAL')
 
 
 def fill():
     for number in range(JOBS):
+        if number == JOBS // 2:
+            print('kill the leader', flush=True)
         queue.enqueue_in(timedelta(seconds=1), 'backlog.perform', number, PAYLOAD)
 
 

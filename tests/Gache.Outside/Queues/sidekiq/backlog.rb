@@ -7,7 +7,7 @@ Redis.silence_deprecations = true # Debian pairs this Sidekiq with a later clien
 $stdout.sync = true
 
 JOBS = Integer(ENV.fetch("JOBS"))
-PAYLOAD = "x" * 1000
+PAYLOAD = "x" * Integer(ENV.fetch("PAYLOAD_BYTES"))
 POLLERS = 16
 JOURNAL = File.open("journal", "a").tap { |file| file.sync = true }
 
