@@ -15,28 +15,18 @@ internal sealed unsafe class SlabPool(NativeLedger ledger)
     private const int SparesAtLeast = 8;
     private const int InUsePerSpare = 32; // the spare slabs are at most 8 and one thirty-second of those in use
 
+    /// <summary>From so many slabs on, new ones are parts of huge pages. A smaller pool would waste a good part of its memory.</summary>
+    private const int HugeFromSlabs = (32 << 20) / SlabBytes;
+
+    private readonly PageAhead hugePage = new();
     private Slab* spare;
     private long spares;
     private long inUse;
 
-    /// <summary>Makes slabs of a huge page, if none is left. That is cheaper than page by page.</summary>
-    public void Prepare(PagesAhead pages)
-    {
-        if (spare != null || pages.Take() is var page && page == null) return;
-        for (int at = 0; at < Pages.HugeBytes; at += SlabBytes)
-        {
-            var slab = (Slab*)(page + at);
-            slab->Below = spare;
-            spare = slab;
-            spares++;
-        }
-
-        ledger.AddSlab(Pages.HugeBytes);
-    }
-
     /// <summary>Returns an empty slab and links it to <paramref name="below"/>.</summary>
     public Slab* Take(Slab* below)
     {
+        if (spare == null && inUse >= HugeFromSlabs && ledger.Pager.FileBytes == 0) AddSpares(hugePage.TryTake());
         Slab* taken = spare;
         if (taken != null)
         {
@@ -68,6 +58,7 @@ internal sealed unsafe class SlabPool(NativeLedger ledger)
     /// <summary>Returns all spare slabs to the system.</summary>
     public void Clear()
     {
+        hugePage.Drop();
         while (spare != null) FreeSpare();
     }
 
@@ -75,7 +66,22 @@ internal sealed unsafe class SlabPool(NativeLedger ledger)
     public void Trim()
     {
         const int MaxSlabs = 64;
+        hugePage.Drop();
         for (int i = 0; i < MaxSlabs && spare != null; i++) FreeSpare();
+    }
+
+    private void AddSpares(byte* page)
+    {
+        if (page == null) return;
+        for (int at = 0; at < Pages.HugeBytes; at += SlabBytes)
+        {
+            var slab = (Slab*)(page + at);
+            slab->Below = spare;
+            spare = slab;
+            spares++;
+        }
+
+        ledger.AddSlab(Pages.HugeBytes);
     }
 
     private void FreeSpare()

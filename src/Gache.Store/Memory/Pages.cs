@@ -14,6 +14,7 @@ internal static unsafe partial class Pages
     private const int PrivateAnonymous = 0x02 | 0x20;
     private const int AdviseDiscard = 4;
     private const int AdviseHuge = 14;
+    private const int AdviseNotHuge = 15;
     private const int Alignment = 64;
 
     /// <summary>Allocates <paramref name="bytes"/> bytes. The address is aligned at least to a cache line.</summary>
@@ -27,19 +28,22 @@ internal static unsafe partial class Pages
         return (byte*)address;
     }
 
-    /// <summary>Allocates one huge page, which the system provides at once. Parts of it can be freed.</summary>
+    /// <summary>Allocates one huge page, and waits until the system has provided it. Parts of it can be freed.</summary>
     /// <returns>Null where the system has no huge pages.</returns>
     public static byte* TakeHuge()
     {
         if (!OperatingSystem.IsLinux()) return null;
 
         // Only an aligned area can be one page. So take twice as much, and return the parts before and behind it.
+        // Linux maps downwards, so the highest such area joins the last one. The number of a process's mappings is limited.
         nint all = Map(0, 2 * HugeBytes, ProtectionReadWrite, PrivateAnonymous, -1, 0);
         if (all == -1) return null;
-        nint address = (all + HugeBytes - 1) & ~(nint)(HugeBytes - 1);
-        if (address > all) Free((byte*)all, (int)(address - all));
-        Free((byte*)address + HugeBytes, (int)(all + HugeBytes - address));
+        nint address = (all + HugeBytes) & ~(nint)(HugeBytes - 1);
+        Free((byte*)all, (int)(address - all));
+        if (address < all + HugeBytes) Free((byte*)address + HugeBytes, (int)(all + HugeBytes - address));
         _ = Advise(address, HugeBytes, AdviseHuge); // if it fails, the pages are small ones
+        for (int at = 0; at < HugeBytes; at += Environment.SystemPageSize) ((byte*)address)[at] = 0;
+        _ = Advise(address, HugeBytes, AdviseNotHuge); // the page stays huge, but the system does not fill discarded parts again
         return (byte*)address;
     }
 
