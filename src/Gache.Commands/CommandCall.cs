@@ -52,13 +52,13 @@ public sealed class CommandCall
             IsReadOnly &= !row.IsWrite || (row.AccessWith(args) & KeyAccess.Write) == 0;
             for (int i = 0; i < args.Count; i++) bytes += sizeof(uint) + args.LengthOf(i);
             foreach (int i in row.Keys.In(args))
-                if (NamesOneSlot) Meet(command.KeyAt(i).Span);
+                if (NamesOneSlot) Meet(command.KeyAt(i));
         }
 
         foreach (WatchedKey one in this.watched)
         {
             bytes += sizeof(uint) + one.Key.Length + (2 * sizeof(ulong));
-            Meet(one.Key.Span);
+            Meet(one.Key);
         }
 
         (Bytes, IsOnOneSlot) = (bytes, IsOnOneSlot && NamesOneSlot);
@@ -76,6 +76,9 @@ public sealed class CommandCall
 
     /// <summary>The options of the client's connection and node.</summary>
     public required CallOptions Options { get; init; }
+
+    /// <summary>The first stored key that the call names; empty if it names none.</summary>
+    public ReadOnlyMemory<byte> FirstKey { get; private set; }
 
     /// <summary>The slot of the first key. It chooses the shard.</summary>
     public int Slot { get; private set; }
@@ -186,10 +189,10 @@ public sealed class CommandCall
         return hasChanged;
     }
 
-    private void Meet(ReadOnlySpan<byte> key)
+    private void Meet(ReadOnlyMemory<byte> key)
     {
-        if (Slot < 0) Slot = Store.Slots.Slot.Of(key);
-        else if (NamesOneSlot) NamesOneSlot = Store.Slots.Slot.Of(key) == Slot;
+        if (Slot < 0) (FirstKey, Slot) = (key, Store.Slots.Slot.Of(key.Span));
+        else if (NamesOneSlot) NamesOneSlot = Store.Slots.Slot.Of(key.Span) == Slot;
     }
 }
 

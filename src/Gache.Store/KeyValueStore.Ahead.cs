@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Gache.Store.Blocks;
 using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Slots;
@@ -19,33 +18,37 @@ public sealed partial class KeyValueStore
     /// <param name="keys">At most <see cref="MaxExpected"/> keys. Empty ones are skipped.</param>
     /// <param name="slots">The slots of the keys if the caller knows them, else empty.</param>
     /// <param name="areWritten">True if the keys will be set, and not only read.</param>
-    [SkipLocalsInit]
     public void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys, ReadOnlySpan<int> slots = default, bool areWritten = false)
     {
-        Span<ExpectedKey> expected = stackalloc ExpectedKey[MaxExpected];
-        int count = 0;
         for (int i = 0; i < keys.Length; i++)
         {
-            if (keys[i].IsEmpty) continue;
-            int slot = slots.IsEmpty ? Slot.Of(keys[i].Span) : slots[i];
-            expected[count++] = new ExpectedKey { Number = i, Slot = slot };
-            table.ReadAhead(slot, areWritten);
-            ownership.ReadAhead(slot);
+            ReadOnlySpan<byte> key = keys[i].Span;
+            if (!key.IsEmpty) ExpectKey(slots.IsEmpty ? Slot.Of(key) : slots[i], key, areWritten);
         }
 
-        table.Blocks.ReadAhead(keys, expected[..count], areWritten);
+        table.Blocks.ReadExpected(areWritten);
     }
 
-    /// <summary>Reads the memory that any change in these slots begins with. This is a hint, like <see cref="Expect"/>.</summary>
-    /// <param name="slots">At most <see cref="MaxExpected"/> slots.</param>
-    public void ExpectChanges(ReadOnlySpan<int> slots)
+    /// <summary>Does <see cref="Expect"/> for commands, which may also need the items of their keys.</summary>
+    /// <param name="keys">The first key of each of at most <see cref="MaxExpected"/> commands; empty if it has none.</param>
+    /// <param name="slots">The slots of the keys.</param>
+    /// <param name="mayWrite">True if the commands are rehearsed.</param>
+    [SkipLocalsInit]
+    public void ExpectCommands(ReadOnlySpan<ReadOnlyMemory<byte>> keys, ReadOnlySpan<int> slots, bool mayWrite)
     {
         Span<int> runs = stackalloc int[MaxExpected];
         int count = 0;
-        foreach (int slot in slots)
-            if (count == 0 || slot != runs[count - 1]) runs[count++] = slot;
+        for (int i = 0; i < keys.Length; i++)
+            if (ExpectKey(slots[i], keys[i].Span, mayWrite) && (count == 0 || slots[i] != runs[count - 1])) runs[count++] = slots[i];
 
-        if (count > 1) table.ReadRootsAhead(runs[..count]); // a single busy slot is in the cache
+        table.ReadExpectedWithItems(count > 1 ? runs[..count] : [], mayWrite); // a single busy slot is in the cache
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool ExpectKey(int slot, ReadOnlySpan<byte> key, bool isWritten)
+    {
+        ownership.ReadAhead(slot);
+        return table.Expect(slot, key, isWritten);
     }
 
     /// <summary>Reads ahead for the next effects of an entry, and returns their number.</summary>
@@ -60,6 +63,10 @@ public sealed partial class KeyValueStore
         {
             KeyEffect effect = entry.ReadCheckedEffect();
             slots[count] = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;
+            if (effect.IsOfKey) ExpectKey(slots[count], effect.Key, isWritten: true);
+            else if (effect.Kind is EffectKind.PutItem or EffectKind.EditRun or EffectKind.RemoveItems)
+                table.Expect(Trees.ItemsOf(effect.Slot), effect.Key, isWritten: true);
+
             if (effect.Kind is EffectKind.Put or EffectKind.PutHead)
             {
                 if (effect.Key.SequenceEqual(key)) replaced |= 1 << keyAt;
@@ -80,7 +87,7 @@ public sealed partial class KeyValueStore
             }
         }
 
-        ExpectChanges(slots[..count]);
+        table.Blocks.ReadExpected(areWritten: true);
         return count;
     }
 }

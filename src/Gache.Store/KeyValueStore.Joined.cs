@@ -7,8 +7,6 @@ namespace Gache.Store;
 /// <summary>Entries with several plain writes.</summary>
 public sealed partial class KeyValueStore
 {
-    private readonly ReadOnlyMemory<byte>[] joinedKeys = new ReadOnlyMemory<byte>[MaxExpected];
-    private byte[]? joinedKeyBytes;
     private ApplyResult[]? joinedResults;
 
     /// <summary>Returns the result of a write of the <see cref="JoinedWrites"/> that were applied last.</summary>
@@ -35,17 +33,12 @@ public sealed partial class KeyValueStore
     /// <summary>Finds the slots of the next writes, and reads the memory of their keys ahead.</summary>
     private void ExpectJoined(JoinedWrites writes, scoped Span<int> slots)
     {
-        Memory<byte> free = joinedKeyBytes ??= new byte[MaxExpected * JoinedWrites.MaxWriteBytes];
-        int count = 0;
-        for (; count < slots.Length && writes.MoveNext(); count++)
+        for (int i = 0; i < slots.Length && writes.MoveNext(); i++)
         {
             ReadOnlySpan<byte> key = writes.Current[Command.PlaceOfKey(writes.Current)];
-            key.CopyTo(free.Span);
-            joinedKeys[count] = free[..key.Length];
-            free = free[key.Length..];
-            slots[count] = Slot.Of(key);
+            ExpectKey(slots[i] = Slot.Of(key), key, isWritten: true);
         }
 
-        Expect(joinedKeys.AsSpan(0, count), slots[..count], areWritten: true);
+        table.Blocks.ReadExpected(areWritten: true);
     }
 }

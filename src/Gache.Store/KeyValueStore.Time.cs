@@ -154,7 +154,7 @@ public sealed partial class KeyValueStore
         while (most > 0 && due.NextAt <= time.Applied)
         {
             int slot = due.NextSlot;
-            table.ReadRootsAhead([slot]); // nobody has used it lately, and the waits for its trees overlap
+            table.ReadRootsAhead(slot); // nobody has used it lately, and the waits for its trees overlap
             most -= ExpireKeys(slot, most);
             if (most > 0) most -= ForgetAnswers(slot, most);
             Schedule(slot);

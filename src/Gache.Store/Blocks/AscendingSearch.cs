@@ -15,7 +15,7 @@ internal sealed class AscendingSearch(SlotTable table, int tree)
     /// <summary>Finds the record of a key.</summary>
     public bool TryFind(ReadOnlySpan<byte> key, out BlockRecord record)
     {
-        ulong beginning = BlockSearch.BeginningOf(key);
+        ulong beginning = BlockSearch.WordOf(key);
         for (int steps = 0; layout == table.Layout && steps < MaxSteps && !cursor.IsAtEnd; steps++)
         {
             BlockRecord next = record = cursor.Record;

@@ -29,46 +29,29 @@ internal static class BlockSearch
         }
     }
 
-    /// <summary>Compares the key of a record with another key, whose <see cref="BeginningOf"/> is known.</summary>
+    /// <summary>Compares the key of a record with another key, whose first <see cref="WordOf"/> is known.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Compare(BlockRecord record, ReadOnlySpan<byte> key, ulong beginning)
     {
-        (ulong own, ulong other) = (record.KeyBeginning, beginning);
+        (ulong own, ulong other) = (record.KeyWordAt(0), beginning);
         if (own == other) (own, other) = FirstDifference(record.Key, key, isEqualBefore: false);
         return (own > other ? 1 : 0) - (own < other ? 1 : 0);
     }
 
-    /// <summary>Returns the <see cref="BlockRecord.KeyBeginning"/> that a record with this key has.</summary>
-    public static ulong BeginningOf(ReadOnlySpan<byte> key)
+    /// <summary>Returns the <see cref="BlockRecord.KeyWordAt"/> of a record with this key.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static ulong WordOf(ReadOnlySpan<byte> key, int offset = 0)
     {
-        if (BinaryPrimitives.TryReadUInt64BigEndian(key, out ulong beginning)) return beginning;
-        for (int i = 0; i < key.Length; i++) beginning |= (ulong)key[i] << (56 - (8 * i));
-        return beginning;
-    }
-
-    /// <summary>A binary search. It computes its steps, because the processor would guess half of all branches wrong.</summary>
-    [MethodImpl(MethodImplOptions.NoInlining)] // in a large caller its variables would not stay in registers
-    private static int FirstAfter(Block block, int low, ReadOnlySpan<byte> key, bool isEqualBefore)
-    {
-        ulong wanted = BeginningOf(key);
-        BlockRecords records = block.Records;
-        for (int left = block.Count - low; left > 0;)
-        {
-            int half = left >> 1;
-            BlockRecord record = records[low + half];
-            (ulong own, ulong other) = (record.KeyBeginning, wanted);
-            if (own == other) (own, other) = FirstDifference(record.Key, key, isEqualBefore);
-            int before = own < other ? 1 : 0;
-            low += (half + 1) & -before;
-            left = (left - before) >> 1;
-        }
-
-        return low;
+        int missing = Math.Max(0, offset + sizeof(ulong) - key.Length);
+        if (missing <= offset) return BinaryPrimitives.ReadUInt64BigEndian(key[(offset - missing)..]) << (4 * missing) << (4 * missing);
+        ulong word = 0;
+        for (int i = offset; i < key.Length; i++) word |= (ulong)key[i] << (56 - (8 * (i - offset)));
+        return word;
     }
 
     /// <summary>Returns two numbers that are in the order of two keys with the same beginning. Items often share more than that.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static (ulong Own, ulong Other) FirstDifference(ReadOnlySpan<byte> own, ReadOnlySpan<byte> other, bool isEqualBefore)
+    public static (ulong Own, ulong Other) FirstDifference(ReadOnlySpan<byte> own, ReadOnlySpan<byte> other, bool isEqualBefore)
     {
         int last = Math.Min(own.Length, other.Length) - sizeof(ulong);
         for (int at = 0; at < last;)
@@ -79,5 +62,15 @@ internal static class BlockSearch
         }
 
         return ((ulong)own.Length, (ulong)other.Length + (isEqualBefore ? 1u : 0u));
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)] // in a large caller its variables would not stay in registers
+    private static int FirstAfter(Block block, int low, ReadOnlySpan<byte> key, bool isEqualBefore)
+    {
+        var search = new Bisection(block, low, key);
+        while (!search.IsDone)
+            if (!search.TryStep()) search.StepByRest(key, isEqualBefore);
+
+        return search.Low;
     }
 }

@@ -136,8 +136,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         meter.Begin();
     }
 
-    /// <inheritdoc cref="KeyValueStore.ExpectChanges"/>
-    public void Expect(ReadOnlySpan<int> slots) => store.ExpectChanges(slots);
+    /// <inheritdoc cref="KeyValueStore.ExpectCommands"/>
+    public void ExpectCommands(ReadOnlySpan<ReadOnlyMemory<byte>> keys, ReadOnlySpan<int> slots) =>
+        store.ExpectCommands(keys, slots, mayWrite: this is Rehearsal);
 
     /// <inheritdoc/>
     public override void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys) => store.Expect(keys);

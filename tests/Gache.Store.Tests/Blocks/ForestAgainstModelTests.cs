@@ -74,15 +74,29 @@ public sealed class ForestAgainstModelTests
         iter: Repeats.Of(40));
 
     [Theory]
-    [InlineData(4)]
-    [InlineData(600)]
-    public void Outdated_routes_to_items_lead_to_no_wrong_place(int keyBytes)
+    [InlineData(4, true)]
+    [InlineData(600, true)]
+    [InlineData(29, false)]
+    [InlineData(500, false)]
+    public void Outdated_routes_lead_to_no_wrong_place(int keyBytes, bool isOfItems)
     {
-        (var random, var forest, int tree) = (new Random(keyBytes), new BlockForest(new NativeLedger()), Trees.ItemsOf(0));
+        (var random, var forest, int tree) = (new Random(keyBytes), new BlockForest(new NativeLedger()), isOfItems ? Trees.ItemsOf(0) : 0);
         (BlockPath path, BlockPath plain, BlockCursor cursor, List<int> model) = (default, default, default, []);
         byte[] key = new byte[keyBytes];
         for (int step = 0, number = 0; step < 30_000; step++)
         {
+            for (int i = step % 5 == 0 ? KeyValueStore.MaxExpected : 0; i > 0; i--)
+            {
+                BinaryPrimitives.WriteInt32BigEndian(key.AsSpan(keyBytes - sizeof(int)), random.Next(400));
+                forest.Expect(tree, key);
+            }
+
+            forest.ReadExpected(areWritten: true);
+            int asked = random.Next(400);
+            BinaryPrimitives.WriteInt32BigEndian(key.AsSpan(keyBytes - sizeof(int)), asked);
+            bool isFound = forest.TryFind(tree, key, out BlockRecord record);
+            Assert.Equal((model.BinarySearch(asked) >= 0, isFound), (isFound, isFound && record.Key.SequenceEqual(key)));
+
             number = random.Next(10) == 0 ? random.Next(400) : Math.Abs(number + random.Next(-2, 3));
             BinaryPrimitives.WriteInt32BigEndian(key.AsSpan(keyBytes - sizeof(int)), number);
             int found = model.BinarySearch(number), rank = found < 0 ? ~found : found;

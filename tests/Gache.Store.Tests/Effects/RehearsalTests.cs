@@ -59,7 +59,7 @@ public sealed class RehearsalTests : IDisposable
     {
         for (int round = 1; round <= 2; round++) // into empty trees, then into filled ones
         {
-            store.ExpectChanges([0, Slot.Of(Key("k0")), Slot.Count - 1]);
+            store.ExpectCommands([default, Key("k0"), Key("k1")], [0, Slot.Of(Key("k0")), Slot.Count - 1], mayWrite: true);
             Commit(1, Today, () =>
             {
                 for (int i = 0; i < count; i++) keys.Put(Key($"k{i}"), new byte[round + i], new Expiry(ExpiryKind.AtDate, Today + 1));

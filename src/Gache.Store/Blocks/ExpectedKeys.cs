@@ -1,0 +1,67 @@
+using Gache.Primitives;
+
+namespace Gache.Store.Blocks;
+
+/// <summary>The keys whose memory a forest reads ahead next. It has copies, because callers have them in different forms.</summary>
+internal sealed class ExpectedKeys
+{
+    /// <summary>A longer key is not read ahead. Its comparisons take longer than the wait for memory.</summary>
+    private const int MaxKeyBytes = 512;
+
+    private readonly ExpectedKey[] keys = new ExpectedKey[KeyValueStore.MaxExpected];
+    private readonly byte[] bytes = new byte[KeyValueStore.MaxExpected * MaxKeyBytes];
+    private int count;
+    private int filled;
+
+    /// <summary>Adds a key. Returns false if it is not worth reading ahead, or if there are enough.</summary>
+    public bool TryAdd(int tree, ReadOnlySpan<byte> key)
+    {
+        if (key.Length is 0 or > MaxKeyBytes || count == keys.Length) return false;
+        uint hash = Crc32C.Compute(key);
+
+        // A busy key is in the cache. The changes of a collection name its head and its items in turn.
+        if ((count > 0 && keys[count - 1].Hash == hash) || (count > 1 && keys[count - 2].Hash == hash)) return false;
+        key.CopyTo(bytes.AsSpan(filled));
+        ref ExpectedKey added = ref keys[count++];
+        (added.Tree, added.Hash, added.At, added.Length, added.Depth) = (tree, hash, filled, key.Length, 0);
+        filled += key.Length;
+        return true;
+    }
+
+    /// <summary>Returns the keys, and forgets them. They are valid until the next one is added.</summary>
+    public Span<ExpectedKey> TakeAll()
+    {
+        Span<ExpectedKey> all = keys.AsSpan(0, count);
+        (count, filled) = (0, 0);
+        return all;
+    }
+
+    public ReadOnlySpan<byte> BytesOf(in ExpectedKey key) => bytes.AsSpan(key.At, key.Length);
+}
+
+/// <summary>A key whose memory is read ahead.</summary>
+internal struct ExpectedKey
+{
+    public int Tree;
+
+    /// <summary>The CRC-32C of the key.</summary>
+    public uint Hash;
+
+    /// <summary>The place of its bytes in <see cref="ExpectedKeys"/>.</summary>
+    public int At, Length;
+
+    /// <summary>The link to the last block that is known on the way to the key, or 0.</summary>
+    public nint Block;
+
+    /// <summary>The children that lead to that block, as <see cref="RecentRoutes"/> has them.</summary>
+    public ulong Route;
+
+    /// <summary>The number of those children.</summary>
+    public int Depth;
+
+    /// <summary>True if an earlier search has found the whole route.</summary>
+    public bool HasKnownRoute;
+
+    /// <summary>The search in that block.</summary>
+    public Bisection Search;
+}
