@@ -3,16 +3,20 @@ using Slab = Gache.Store.Blocks.SlabPool.Slab;
 
 namespace Gache.Store.Blocks;
 
-/// <summary>All blocks of one size, as a stack over linked slabs. It never has gaps, whatever was freed.</summary>
+/// <summary>All blocks of one size, as a stack over linked slabs. The allocator closes its gaps.</summary>
 internal unsafe struct SlabStack
 {
     private Slab* top;
+
+    /// <summary>The number of places.</summary>
+    public long Count { get; private set; }
 
     /// <summary>Adds a place at the end and returns it.</summary>
     public byte* Push(int blockBytes, SlabPool pool)
     {
         if (top == null || top->Count == PerSlab(blockBytes)) top = pool.Take(top);
         top->Count++;
+        Count++;
         return Last(blockBytes);
     }
 
@@ -22,6 +26,7 @@ internal unsafe struct SlabStack
     /// <summary>Removes the last place.</summary>
     public void Pop(SlabPool pool)
     {
+        Count--;
         if (--top->Count == 0) Drop(pool);
     }
 
@@ -36,6 +41,7 @@ internal unsafe struct SlabStack
     public void Clear(SlabPool pool)
     {
         while (top != null) Drop(pool);
+        Count = 0;
     }
 
     private void Drop(SlabPool pool)

@@ -108,6 +108,38 @@ public sealed class BlockForestTests : IDisposable
     }
 
     [Fact]
+    public void A_few_holes_among_many_blocks_wait_for_the_next_blocks()
+    {
+        const int Trees = 2_000, Removed = 100;
+        var path = default(BlockPath);
+        nint[] places = [.. Enumerable.Range(0, Trees).Select(Plant)];
+        Uproot(0);
+        Assert.Equal(places[^1], PlaceOf(Trees - 1));
+        Assert.Equal(places[0], Plant(0));
+
+        for (int tree = 0; tree < Removed; tree++) Uproot(tree);
+        Assert.Equal(Removed - 16, Enumerable.Range(Removed, Trees - Removed).Count(tree => PlaceOf(tree) != places[tree]));
+        ForestStructure.Check(forest);
+
+        nint Plant(int tree)
+        {
+            forest.Seek(tree, "key"u8, ref path);
+            forest.Put(ref path, new RecordDraft("key"u8, 0, 1, []));
+            forest.Settle();
+            return PlaceOf(tree);
+        }
+
+        unsafe nint PlaceOf(int tree) => (nint)forest.RootOf(tree).Address;
+
+        void Uproot(int tree)
+        {
+            forest.Seek(tree, "key"u8, ref path);
+            forest.Remove(ref path);
+            forest.Settle();
+        }
+    }
+
+    [Fact]
     public void Memory_is_returned_when_keys_are_deleted_in_any_order()
     {
         var path = default(BlockPath);
