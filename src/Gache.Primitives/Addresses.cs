@@ -145,11 +145,11 @@ public static class Addresses
     private static string? WhatElse(string text)
     {
         if (text.Length == 0) return "it is empty";
+        if (text.Contains('@')) return "leave out the login before '@'";
         int scheme = text.IndexOf("://", StringComparison.Ordinal);
         if (scheme >= 0) return $"leave out '{text[..(scheme + 3)]}'";
         int path = text.AsSpan().IndexOfAny('/', '?', '#');
         if (path >= 0) return $"leave out '{text[path..]}'";
-        if (text.Contains('@')) return $"leave out '{text[..(text.IndexOf('@') + 1)]}'";
         if (text.Any(char.IsWhiteSpace)) return "it contains a space";
         return text.Contains(',') ? "give one address, not several" : null;
     }

@@ -94,6 +94,20 @@ public sealed class CommandLineTests
     public async Task An_error_suggests_the_option_that_was_meant(string words, params string[] args) =>
         Assert.Contains(words, (await Words.TypeAsync(args)).Errors, StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("get", "key", "--at", "redis://shop:hunter2@127.0.0.1:8000")]
+    [InlineData("get", "key", "--at", "a:1,http://:x/hunter2@b:2")]
+    [InlineData("get", "key", "--at", "shop:me@hunter2@127.0.0.1:8000")]
+    [InlineData("app", "list", "redis://shop:hunter2@127.0.0.1:8000")]
+    [InlineData("cluster", "add", "http://shop:hunter2@127.0.0.1:8000")]
+    public async Task An_error_does_not_repeat_the_password_of_a_URL(params string[] args)
+    {
+        Said said = await Words.TypeAsync(args);
+        Assert.Equal(64, said.ExitCode);
+        Assert.Contains(":***@", said.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", said.Errors, StringComparison.Ordinal);
+    }
+
     /// <summary>
     /// The test holds the port, and nobody answers there. An attempt to connect shows that the arguments and the address were understood.
     /// </summary>

@@ -294,6 +294,17 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
     }
 
     [Fact]
+    public async Task A_score_that_is_no_number_is_refused_with_the_reason()
+    {
+        await AskAsync("ZADD wrongscore 1 m");
+        await ChooseAsync("wrongscore", row: 0, "edit");
+        await Page.FillAsync("#text", "1,5");
+        await SaveAsync(Page, "#notice", "Not saved: a score must be a number");
+        await Page.FillAsync("#text", " -inf ");
+        await SaveAsync(Page, "[data-field]", "-inf");
+    }
+
+    [Fact]
     public async Task A_binary_value_is_edited_with_escapes_and_keeps_its_TTL()
     {
         await AskAsync("HSETEX blob EX 5000 FIELDS 1 f \u00ff\0\\old");

@@ -44,7 +44,7 @@ public sealed class AddressesTests
     [InlineData("300.0.0.1:8001", "'300.0.0.1' is not an IPv4 address")]
     [InlineData("tcp://localhost:8001", "leave out 'tcp://'")]
     [InlineData("http://localhost:8001/key/1", "leave out '/key/1'")]
-    [InlineData("me@localhost:8001", "leave out 'me@'")]
+    [InlineData("me@localhost:8001", "leave out the login before '@'")]
     [InlineData("local host:8001", "it contains a space")]
     [InlineData("a:1,b:2", "give one address, not several")]
     [InlineData("*:8001", "a host name cannot contain '*'")]

@@ -26,7 +26,9 @@ internal static class BenchCommand
         gache.Options.Add(new HelpOption("--help", "-h", "-?") { Recursive = true });
 
         ParseResult parse = TypedLine.Read(gache, args, joinsShortOptions: true);
-        if (parse.Errors.Count > 0) return terminal.Refuse(BenchExitCode.Usage, TypedLine.Wrong(parse, "gache bench"));
+        if (parse.Errors.Count > 0)
+            return terminal.Refuse(BenchExitCode.Usage, Printable.WithoutPasswords(TypedLine.Wrong(parse, "gache bench")));
+
         return await parse.InvokeAsync(new InvocationConfiguration
         {
             Output = terminal.Output,

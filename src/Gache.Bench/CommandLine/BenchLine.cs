@@ -88,7 +88,8 @@ internal sealed class BenchLine
         wrong = Address.ReadList(parse.GetValue(addresses) is { } typed ? [typed] : parse.GetValue(at), "", out IReadOnlyList<string> named);
         string list = string.Join(',', named);
         if (list.Length == 0) wrong ??= $"give the addresses of the nodes, as in gache bench 127.0.0.1:8000, or set {Addresses.Variable}";
-        if (Addresses.ReadList(list, out IReadOnlyList<HostPort> hosts) is { } unread) wrong ??= $"'{list}' is not valid: {unread}";
+        if (Addresses.ReadList(list, out IReadOnlyList<HostPort> hosts) is { } unread)
+            wrong ??= Printable.WithoutPasswords($"'{list}' is not valid: {unread}");
 
         string? asTyped = parse.GetValue(addresses)
             ?? (parse.GetResult(at)?.Tokens is [var token] ? token.Value : Environment.GetEnvironmentVariable(Addresses.Variable));

@@ -40,7 +40,7 @@ internal static class Address
         string text = TypedText.Clean(Environment.GetEnvironmentVariable(Addresses.Variable) ?? "");
         if (typed is { Length: > 0 } || text.Length == 0) return null;
         if (Addresses.ReadList(text, out IReadOnlyList<HostPort> read) is { } wrong)
-            return $"{Addresses.Variable} '{text}' is not valid: {wrong}";
+            return Printable.WithoutPasswords($"{Addresses.Variable} '{text}' is not valid: {wrong}");
         addresses = [.. read.Select(address => address.ToString())];
         return null;
     }

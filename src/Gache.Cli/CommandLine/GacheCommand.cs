@@ -37,7 +37,7 @@ internal static class GacheCommand
             parse = TypedLine.Read(Create(terminal, clock), args);
         }
 
-        if (parse.Errors.Count > 0) return terminal.Refuse(ToolExitCode.Usage, Wrong(parse));
+        if (parse.Errors.Count > 0) return terminal.Refuse(ToolExitCode.Usage, Printable.WithoutPasswords(Wrong(parse)));
         return await parse.InvokeAsync(new InvocationConfiguration
         {
             Output = terminal.Output,

@@ -201,5 +201,5 @@ internal static class CommandLine
     private const string LockToken = "GACHE_FENCING_TOKEN";
 
     private static CommandLineResult Refuse(string words) =>
-        new(null, $"gache: {words.ReplaceLineEndings(" ").TrimEnd()}\n", ServerExitCode.Usage);
+        new(null, $"gache: {Primitives.Printable.WithoutPasswords(words).ReplaceLineEndings(" ").TrimEnd()}\n", ServerExitCode.Usage);
 }

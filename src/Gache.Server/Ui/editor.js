@@ -4,7 +4,7 @@ import { Refused } from './api.js';
 import { readTtl } from './commandreads.js';
 import { database } from './database.js';
 import { byId, el, show } from './dom.js';
-import { isAppended, listChanged, readItem, scoreText, storeItem } from './itemwrites.js';
+import { isAppended, isScore, listChanged, readItem, scoreText, storeItem } from './itemwrites.js';
 import { errorIn, indented, isJson, minified } from './json.js';
 import { bytesAsText, bytesOf, idOf, idOfName, jsonOf, nameOf, visible } from './keytext.js';
 import { hunksOf, linesOf, mergeLines, mergeMembers, withLineEnds } from './merge.js';
@@ -128,6 +128,10 @@ async function save(isConfirmed = false) {
   if ((edit.isDocument || (edit.wasJson && !isConfirmed)) && showError()) {
     if (edit.isDocument) edit.fault = failureText(t('edit.not-json'), mayBeSaved(edit));
     else edit.question = 'invalid';
+    return;
+  }
+  if (edit.item?.type === 'zset' && !isScore(typedValue())) {
+    edit.fault = failureText(t('edit.not-score'), mayBeSaved(edit));
     return;
   }
   if (!edit.base && isAppended(edit.item?.type) && edit.lost.length > 0 && !isConfirmed) {

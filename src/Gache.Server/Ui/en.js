@@ -173,6 +173,7 @@ export default {
   "edit.large": "This value is too large to edit here.",
   "edit.unsaved": "Save or cancel this edit first.",
   "edit.no-name": "the name is missing.",
+  "edit.not-score": "a score must be a number, such as 1.5, or inf or -inf.",
   "edit.not-json": "a document must be valid JSON, at most 128 levels deep.",
   "edit.exists": "this key exists already. Choose another name.",
   "edit.other-value": "this name has another value now, which this try did not change.",

@@ -4,7 +4,7 @@ import { addressOf, inDatabase } from './database.js';
 import { byId, el, show } from './dom.js';
 import { isJson, scalarsOf } from './json.js';
 import { foldersOf, idOf, idOfAddress, idOfName, jsonOf, nameOf, visible } from './keytext.js';
-import { pairsOf, pipeline } from './redis.js';
+import { isTransient, pairsOf, pipeline } from './redis.js';
 import { bytes, number, t } from './text.js';
 
 const ROWS = 25; // on a page
@@ -31,7 +31,6 @@ const faultOf = error => ({ error: error.problem?.detail ?? t('not-read'), isTra
 /** The node logs each refusal, so such a read is repeated only when the user opens the view again. */
 const isFinal = error => /^(NOPERM|ERR) /.test(error ?? '');
 
-const TRANSIENT = /^(CLUSTERDOWN|TRYAGAIN|LOADING|NOTAPPLIED) /;
 const schemaOf = ({ type, fields }) => JSON.stringify([type, fields.map(({ path, name, kind }) => [path, name, kind])]);
 
 /** Returns the address of the view, with the chosen index and its query. */
@@ -84,7 +83,7 @@ export async function lookAtIndexes() {
 /** Searches again, so that the results follow the documents. A search that was refused waits for another schema. */
 function followIndex() {
   const info = infos.get(chosen);
-  if (!info || info.isTransient || TRANSIENT.test(info.error)) return;
+  if (!info || info.isTransient || isTransient(info.error)) return;
   if (!info.fields) [hits, order] = [null, null];
   else if (!hits || hits.schema !== schemaOf(info)) find(0);
   else if (!hits.isRunning && performance.now() > hits.dueAt) find(hits.offset, true);
@@ -130,7 +129,7 @@ async function find(offset, isRepeated = false) {
     ({ key, values: new Map(pairsOf(list ?? []).map(([name, value]) => [idOf(name), isOnJson ? matchesOf(value) : value])) }));
   if (offset > 0 && total <= offset) return find(0, isRepeated);
   const took = performance.now() - began;
-  const isRefused = reply.error && !reply.isTransient && !TRANSIENT.test(reply.error);
+  const isRefused = reply.error && !reply.isTransient && !isTransient(reply.error);
   hits = {
     command, fields, offset, rows, total: Number(total), error: reply.error, schema: page.schema,
     milliseconds: isRepeated ? page.milliseconds : took, // a screen reader would read each new time aloud

@@ -103,6 +103,9 @@ export async function removeItem(target) {
 /** Writes a score as the table does, so that equal numbers are equal texts. */
 export const scoreText = text => (Number.isFinite(Number(text)) && text.trim() ? `${Number(text)}` : text.trim().replace(/^\+/, ''));
 
+/** Returns true if a text from scoreText is a number or an infinity. */
+export const isScore = text => text !== '' && (Number.isFinite(Number(text)) || /^-?inf(inity)?$/i.test(text));
+
 /** Returns what is stored in place of an item that was not saved, as readText does; null if it is gone. Throws for another type. */
 export async function readItem(target, value) {
   const { db, id, item, base } = target;

@@ -4,7 +4,6 @@ import { refusalOf, Refused, send } from './api.js';
 import { bytes, t } from './text.js';
 
 const MOST_BYTES = 16 << 20; // of an answer
-const TRANSIENT = new Set(['CLUSTERDOWN', 'TRYAGAIN', 'LOADING', 'NOTAPPLIED', 'BUSY', 'WRONGTYPE']); // the next read learns the new type
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 let sent = 0;
@@ -31,12 +30,16 @@ export async function call(db, command, signal) {
   return selected?.error ? selected : (await pipeline(db, [command], signal))[0];
 }
 
+/** Returns true if a command may succeed when it is sent again after this error. */
+export const isTransient = error => /^(CLUSTERDOWN|TRYAGAIN|LOADING|NOTAPPLIED|BUSY) /.test(error ?? '');
+
 /** Returns a reply, or throws its error as the HTTP API would describe it. */
 export function checked(reply) {
   if (!reply?.error) return reply;
   const [code] = reply.error.split(' ');
   const outcome = /^(UNKNOWN )?ERR outcome unknown/.test(reply.error) ? 'unknown' : 'not-applied';
-  throw new Refused(400, { code, detail: reply.error, outcome, retryable: outcome === 'unknown' || TRANSIENT.has(code) });
+  const retryable = outcome === 'unknown' || isTransient(reply.error) || code === 'WRONGTYPE'; // the next read learns the new type
+  throw new Refused(400, { code, detail: reply.error, outcome, retryable });
 }
 
 /** Returns the reply to one command, or throws its error. */

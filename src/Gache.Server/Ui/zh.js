@@ -166,6 +166,7 @@ export default {
   "edit.large": "此值太大，无法在此编辑。",
   "edit.unsaved": "请先保存或取消当前的编辑。",
   "edit.no-name": "请输入名称。",
+  "edit.not-score": "分数必须是数字（如 1.5）、inf 或 -inf。",
   "edit.not-json": "文档必须是有效的 JSON，且嵌套不超过 128 层。",
   "edit.exists": "此键已存在。请换一个名称。",
   "edit.other-value": "此名称现在对应另一个值，本次尝试没有修改它。",

@@ -198,7 +198,7 @@ public sealed class ApplicationTests
         Assert.Contains("--revoke-old", await cluster.TypeAsync("app set shop --rotate", exitCode: 1), StringComparison.Ordinal);
         RespClient present = await cluster.LogInAsync(1, second);
         await PlayAsync(old, "LLEN q => :1");
-        await cluster.TypeAsync("app set shop --revoke-old");
+        Assert.Contains("one password, which works", await cluster.TypeAsync("app set shop --revoke-old"), StringComparison.Ordinal);
         Assert.True(await old.IsClosedAsync());
         await PlayAsync(present, $"GET a => \"1\"\nAUTH {first} => -WRONGPASS");
         await Polling.UntilAsync(async () =>

@@ -150,8 +150,12 @@ internal sealed class AppCommand
         if (terminal.IsJson) terminal.WriteJson(WriteFields);
         else if (url is not null) await terminal.Output.WriteLineAsync(Printable.Line(url), CancellationToken.None).ConfigureAwait(false);
 
+        // The only password is never revoked. "Changed" would hide that it still works.
+        string changed = change is { RevokeOld: true } or { RevokeNew: true }
+            ? $"{app.Name} has one password, which works: its {(change.RevokeOld is true ? "newest" : "oldest")}"
+            : "changed";
         string note = app.Password is null && change.Password is null
-            ? adds ? $"{app.Name} exists and keeps its password. To get another, run gache app set {app.Name} --rotate" : "changed"
+            ? adds ? $"{app.Name} exists and keeps its password. To get another, run gache app set {app.Name} --rotate" : changed
             : app.Passwords == 1
                 ? url is null ? $"{app.Name} has the given password, and no other" : "Keep this URL: the password is shown only once"
             : $"The older password still works. When gache app list shows no client of it, run gache app set {app.Name} --revoke-old";
