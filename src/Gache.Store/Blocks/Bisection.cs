@@ -40,6 +40,8 @@ internal struct Bisection
 
     public readonly bool IsDone => places <= 1;
 
+    public readonly int StepsLeft => IsDone ? 0 : BitOperations.Log2((uint)places - 1) + 1;
+
     /// <summary>Halves the possible results. Returns false, and does nothing, if eight bytes do not decide.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryStep()

@@ -62,6 +62,9 @@ internal struct ExpectedKey
     /// <summary>True if an earlier search has found the whole route.</summary>
     public bool HasKnownRoute;
 
+    /// <summary>True if that block is in memory, and is no leaf.</summary>
+    public bool IsAtInnerBlock;
+
     /// <summary>The search in that block.</summary>
     public Bisection Search;
 }
