@@ -13,6 +13,7 @@ internal sealed class WaitingRequests(int maxRequests, long maxBytes)
     private readonly Queue<WaitingKey> toSee = new();
     private long bytes;
     private long numbers;
+    private ulong keyLengths; // a bit for the length of each key since there was none, modulo 64
 
     /// <summary>The number of waiting requests.</summary>
     public int Count => ends.Count;
@@ -31,6 +32,7 @@ internal sealed class WaitingRequests(int maxRequests, long maxBytes)
         if (!BySpan.TryGetValue(request.Key.Span, out WaitingKey? key))
         {
             key = new WaitingKey(request.Key.ToArray(), request.Slot);
+            keyLengths = (keys.Count == 0 ? 0 : keyLengths) | (1UL << key.Key.Length);
             keys.Add(key.Key, key);
         }
 
@@ -49,7 +51,9 @@ internal sealed class WaitingRequests(int maxRequests, long maxBytes)
     }
 
     /// <summary>Returns the requests for a key, or null if there are none.</summary>
-    public WaitingKey? Of(ReadOnlySpan<byte> key) => BySpan.TryGetValue(key, out WaitingKey? found) ? found : null;
+    /// <remarks>Each change asks this, and in a cluster with users some request always waits. Few keys need their hash for that.</remarks>
+    public WaitingKey? Of(ReadOnlySpan<byte> key) =>
+        (keyLengths & (1UL << key.Length)) != 0 && BySpan.TryGetValue(key, out WaitingKey? found) ? found : null;
 
     /// <summary>Notes that a key changed, so that its requests are looked at.</summary>
     public void See(ReadOnlySpan<byte> key)
