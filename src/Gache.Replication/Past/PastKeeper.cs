@@ -18,6 +18,7 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
     private readonly ulong lastAtStart = state.Core.LastIndex;
     private (long Retired, ulong FirstIndex, ulong SnapshotIndex, int Damages) trimmedAt;
     private long nextTick;
+    private int lastRemoved; // the application whose removal was logged last
     private bool isBusy;
     private bool dropsAll;
     private PastStart? oldest;
@@ -64,6 +65,12 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
         if (entry.Kind != EntryKind.Command || deletions.BegunBy(entry.Payload.Span) is not { } deletion) return;
         state.MassDeletionIndex = entry.Index;
         if (entry.Index <= lastAtStart || !state.Store.Calendar.IsSet) return; // a restart must not look like another flush
+        if (state.Store.Applications.IsRemoved(deletion.Application)) // it deletes each database by its prefix
+        {
+            if (deletion.Application == lastRemoved) return;
+            (deletion, lastRemoved) = (deletion with { Name = "the removal of an application", Database = null }, deletion.Application);
+        }
+
         string date = PastMoment.NameDate(state.Store.Calendar.DateOf(state.Store.StoreTimeMilliseconds));
         string place = PastMoment.NamePlace(state.Identity.Shard, before);
 

@@ -127,7 +127,6 @@ public sealed class TransferTests
         await PlayAsync(shop, Check);
         foreach (RespClient other in (RespClient[])[blog, root]) await PlayAsync(other, "DBSIZE => :0");
 
-        await Task.Delay(TimeSpan.FromSeconds(1.5), TestContext.Current.CancellationToken); // a restore point has whole seconds
         string undo = Regex.Match(await cluster.TypeAsync("app remove shop --yes"), "gache (import .* shop)").Groups[1].Value;
         shop = await AddAsync(cluster, "shop");
         await cluster.TypeAsync(undo);

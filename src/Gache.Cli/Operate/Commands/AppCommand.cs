@@ -8,6 +8,7 @@ using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
 using Gache.Node.Access;
 using Gache.Primitives;
+using Gache.Replication.Past;
 
 namespace Gache.Cli.Operate.Commands;
 
@@ -233,14 +234,18 @@ internal sealed class AppCommand
             if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) return terminal.Refuse(ToolExitCode.Failed, "nothing was removed");
         }
 
-        string before = clock.GetUtcNow().UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture);
+        // A restore point surely has only the writes that are a second older (P16).
+        if (!app.Removing) await Task.Delay(TimeSpan.FromSeconds(1), clock, cancel).ConfigureAwait(false);
+        string before = PastMoment.NameDate((ulong)clock.GetUtcNow().ToUnixTimeMilliseconds());
         Reply reply;
         do reply = await client.SendAsync(new Request(HttpMethod.Delete, PathOf(parse), []), cancel).ConfigureAwait(false);
         while (reply.Status == (int)HttpStatusCode.Accepted);
 
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, $"{WordsOf(reply)}. Repeat the command to finish the removal");
-        string restorePoint = app.Removing ? "" : $" The last restore point with its keys is {before}, by this machine's clock. "
-            + $"To get them back, add it again, and run gache import --as-of {before} --app {wanted}";
+        string restorePoint = app.Removing ? ""
+            : $" To get its keys back, add it again, and run gache import --as-of {before} --app {wanted}"
+            + $"{Environment.NewLine}That restore point is of this machine's clock, and has the writes from before this command. "
+            + "For later ones, too, take the command from the nodes' log (event 193)";
         await terminal.Errors.WriteLineAsync($"{wanted} is removed.{restorePoint}", CancellationToken.None).ConfigureAwait(false);
         return ToolExitCode.Done;
     }
