@@ -336,11 +336,20 @@ public sealed class BacklogTests : IDisposable
     [InlineData("[bull:,queue:]")]
     [InlineData("“bull:”")]
     [InlineData("85%")]
-    public void A_policy_or_a_stray_sign_is_no_list_of_queues(string list)
+    [InlineData("flase")]
+    [InlineData("Disable")]
+    [InlineData("of")]
+    public void A_policy_a_stray_sign_or_a_mistyped_no_is_no_list_of_queues(string list)
     {
         Assert.Null(CacheKeys.ParseOverflow(list, out string? error));
         Assert.StartsWith("use yes or no", error, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("celery")]
+    [InlineData("default")]
+    [InlineData("flase*")]
+    public void The_name_of_one_queue_is_still_a_list(string list) => Assert.NotNull(CacheKeys.ParseOverflow(list, out _));
 
     [Theory]
     [InlineData("bull:", "bull:mail", true)]

@@ -103,6 +103,15 @@ public sealed class CacheKeys
         string word = TypedText.Clean(list).ToLowerInvariant();
         if (word is "true" or "yes" or "on" or "1" or "enabled") return All;
         if (word is "false" or "no" or "off" or "0" or "disabled") return null;
+
+        // As a list, a mistyped "false" would turn the option on.
+        bool isWord = word is not "none" && word.All(char.IsAsciiLetter);
+        if (isWord && OptionSpelling.Nearest(word, ["false", "disabled", "off", "none"]) is not null)
+        {
+            error = $"use yes or no. For keys with this prefix, write {word}*";
+            return null;
+        }
+
         CacheKeys? keys = ParseTyped(list, out error);
         bool isPolicy = keys is { NeedExpiry: true } || error is AllKeysError or VolatileError or SettingError;
         bool hasStraySigns = keys?.text.AsSpan().ContainsAny(StraySigns) is true;
