@@ -111,6 +111,11 @@ internal static partial class Events
         Message = "the data exceeds --max-memory {Limit}, so the keys and items that are least used go to disk")]
     public static partial void ExceedsMemory(this ILogger log, string limit);
 
+    [LoggerMessage(EventId = 202, Level = LogLevel.Information,
+        Message = "the data is at its limit of {Limit}, so the least used part goes to disk to make space for the reserve. "
+            + "The limit stays. To let the data grow, use --overflow")]
+    public static partial void ReserveGoesToDisk(this ILogger log, string limit);
+
     [LoggerMessage(EventId = 201, Level = LogLevel.Warning,
         Message = "the data exceeds --max-memory {Limit}, but the data directory is in memory (tmpfs), so data that goes there frees "
             + "none. Move the directory to a disk, or remove --overflow and --max-data")]

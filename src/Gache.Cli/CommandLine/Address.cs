@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Gache.Primitives;
+using Gache.Primitives.Keys;
 
 namespace Gache.Cli.CommandLine;
 
@@ -27,7 +28,8 @@ internal static class Address
             string? wrong = Addresses.ReadList(text, out IReadOnlyList<HostPort> addresses);
             if (text.TrimEnd().EndsWith(',')) wrong ??= "it ends with a comma"; // the list may continue after a blank; TypedLine handles that
             if (wrong is null) return [.. addresses.Select(address => address.ToString())];
-            result.AddError($"{name} '{text}' is not valid: {wrong}");
+            string login = text.Contains('@', StringComparison.Ordinal) ? $". Put the password into {Passwords.Variable}" : "";
+            result.AddError($"{name} '{text}' is not valid: {wrong}{login}");
             return null;
         },
     };

@@ -267,7 +267,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         }
         if (picture.GrantsSlots)
             yield return "- The recovered shard assigns no slots to new shards, because it may have lost the record of an earlier "
-                + "assignment. Start each new shard with --cluster-slot none, and then move slots to it.";
+                + "assignment. Start each new shard with --add-to, and then move slots to it.";
         if (picture.Configuration.Members.Length > 1)
             yield return "- The other members still belong to the old shard. "
                 + "When the new shard serves, move their data directories away, so that they can join it.";

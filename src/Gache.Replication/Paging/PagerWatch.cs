@@ -63,7 +63,8 @@ internal sealed class PagerWatch
         hasLogged = true;
         string memory = ByteSize.Describe(memoryBytes);
         if (state.Options.IsDiskInMemory) state.Logger.ExceedsMemoryWithoutDisk(memory);
-        else state.Logger.ExceedsMemory(memory);
+        else if (space.Data.MayExceed(memoryBytes)) state.Logger.ExceedsMemory(memory);
+        else state.Logger.ReserveGoesToDisk(memory);
     }
 
     /// <summary>Returns the budget of a store with data on disk. The history and the buffers for the disk need the rest.</summary>

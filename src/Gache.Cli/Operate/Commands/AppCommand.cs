@@ -155,8 +155,10 @@ internal sealed class AppCommand
         string changed = change is { RevokeOld: true } or { RevokeNew: true }
             ? $"{app.Name} has one password, which works: its {(change.RevokeOld is true ? "newest" : "oldest")}"
             : "changed";
+        string kept = $"{app.Name} exists and keeps its password. It has the given options now. "
+            + $"To get another password, run gache app set {app.Name} --rotate";
         string note = app.Password is null && change.Password is null
-            ? adds ? $"{app.Name} exists and keeps its password. To get another, run gache app set {app.Name} --rotate" : changed
+            ? adds ? kept : changed
             : app.Passwords == 1
                 ? url is null ? $"{app.Name} has the given password, and no other" : "Keep this URL: the password is shown only once"
             : $"The older password still works. When gache app list shows no client of it, run gache app set {app.Name} --revoke-old";
