@@ -35,6 +35,19 @@ public sealed class UiApplicationTests(UiApplicationTests.Shop shop) : IClassFix
     }
 
     [Fact]
+    public async Task An_applications_URL_logs_in_and_its_user_gets_a_curl_line_with_a_name()
+    {
+        string wiki = await shop.AddAsync("wiki", "{}");
+        await shop.AskAsync(wiki, "SET page text");
+        await shop.AskAsync(Password, "CLIENT APPLICATION wiki", "ACL SETUSER writer on >s3cret ~* &* +@all");
+        await LogInAsync($"redis://wiki:{wiki}@127.0.0.1:8000");
+        await Page.ShowsAsync("#usage", "Application wiki");
+        await LogInAsync("writer:s3cret");
+        await Page.ClickAsync(".rows [data-key=page]");
+        await Page.ShowsAsync("#value", "curl -u writer -L");
+    }
+
+    [Fact]
     public async Task The_operator_chooses_an_application_and_sees_that_it_is_full()
     {
         string full = await shop.AddAsync("full", """{"memoryBytes":1048576}""");
@@ -110,7 +123,7 @@ public sealed class UiApplicationTests(UiApplicationTests.Shop shop) : IClassFix
         await Page.RunAsync("sessionStorage.clear()");
         await Page.ReloadByAsync(() => Page.GoToAsync($"{shop.Node.Url}/ui?at={Guid.NewGuid():N}"));
         await Page.ShowsAsync("#token", "This cluster needs a login.");
-        string[] parts = secret.Split(':');
+        string[] parts = secret.StartsWith("redis://", StringComparison.Ordinal) ? [secret] : secret.Split(':');
         await Page.RunAsync($"user.value = '{(parts.Length > 1 ? parts[0] : "")}'; secret.value = '{parts[^1]}'");
         await Page.ClickAsync("#login-form button");
         await Page.ShowsAsync("#login", "Log out");

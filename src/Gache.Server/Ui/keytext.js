@@ -1,6 +1,6 @@
 // Keys are bytes. The page names each by its percent-encoded form, in which every key has exactly one spelling.
 
-import { application } from './api.js';
+import { application, token } from './api.js';
 import { database, inDatabase } from './database.js';
 
 const encoder = new TextEncoder();
@@ -123,7 +123,7 @@ export const hasLines = id => hasUrl(id) || fitsBatch(id);
 
 /** Returns the options with which curl logs in: the file that the user got, or a name whose password curl asks for. */
 export function loginOf(rights) {
-  const isPassword = rights?.token === 'requirepass' || rights?.token === 'application';
+  const isPassword = rights?.token === 'requirepass' || rights?.token === 'application' || /^[^:]*:(?!gache_)/.test(token.value ?? '');
   const login = !rights?.token ? '' : isPassword ? `-u ${quote(rights.name)} ` : `-K ${quote(`${rights.name}.curl`)} `;
   return application ? `${login}-H ${quote(`Gache-Application: ${application}`)} ` : login;
 }

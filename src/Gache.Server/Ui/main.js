@@ -397,7 +397,8 @@ byId('language').addEventListener('click', () => {
 byId('token').addEventListener('submit', event => {
   event.preventDefault();
   const text = byId('secret').value.trim();
-  const secret = /user\s*=\s*"?[^":]+:([^"\s]+)/.exec(text)?.[1] ?? text; // the whole file for curl may be pasted
+  // The whole file for curl may be pasted, or the URL that gache app add prints.
+  const secret = (/user\s*=\s*"?[^":]+:([^"\s]+)/.exec(text) ?? /^rediss?:\/\/[^:]*:(.+)@[^@]+$/.exec(text))?.[1] ?? text;
   const user = byId('user').value.trim();
   token.value = !user && /^[\w-]+$/.test(secret) ? secret : `${user}:${secret}`;
   enter();
