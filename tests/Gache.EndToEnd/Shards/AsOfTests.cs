@@ -35,6 +35,38 @@ public sealed class AsOfTests
     }
 
     [Fact]
+    public async Task The_log_has_one_command_that_brings_back_all_databases_of_a_removed_application()
+    {
+        const string Password = "open-sesame", Removal = "the removal of an application began";
+        using var folder = new TestFolder();
+        await using var node = new Node("node1", folder["node1"], join: null, "--requirepass", Password);
+        await node.StartReadyAsync();
+        await TypeAsync("app add shop");
+        await AskAsync("SET a 1", "SELECT 2", "SET b 2");
+        await TypeAsync("app remove shop --yes");
+        await TypeAsync("app add shop");
+        string line = await Wait.ForAsync("the node logs the place", () => Task.FromResult(
+            node.Process.Log.Lines.FirstOrDefault(static one => one.Contains(Removal, StringComparison.Ordinal))));
+        await TypeAsync(line.Split("back: gache ")[1].Split(" --at ")[0]);
+        Assert.Equal(["OK", "\"1\"", "OK", "\"2\""], await AskAsync("GET a", "SELECT 2", "GET b"));
+        Assert.Single(node.Process.Log.Lines, static one => one.Contains("import --as-of", StringComparison.Ordinal));
+
+        async Task<string[]> AskAsync(params string[] commands)
+        {
+            using var redis = new RedisCaller(node, Password);
+            return await redis.RepeatAsync(["CLIENT APPLICATION shop", .. commands]);
+        }
+
+        async Task TypeAsync(string command)
+        {
+            Dictionary<string, string> login = new() { ["GACHE_PASSWORD"] = Password };
+            string[] arguments = [.. command.Split(' '), "--at", node.Api];
+            await using var tool = new ChildProcess(arguments[0], ServerBinary.Path, arguments, folder.Path, login);
+            Assert.True(await tool.ExitAsync(Wait.Deadline) == 0, tool.Log.ToString());
+        }
+    }
+
+    [Fact]
     public async Task A_large_flush_has_removed_all_keys_at_its_own_place_in_the_log()
     {
         await using Shard shard = await Shard.StartAsync(1, [.. Shard.Steady, "--redis-mode", "standalone"]);
