@@ -56,6 +56,7 @@ public static class Addresses
     {
         List<HostPort> read = [];
         addresses = read;
+        if (typed.Contains('@')) return $"{WhatElse(typed)}; {Form}"; // a part of the list may be a part of a password
         IReadOnlyList<string> parts = TypedText.Split(typed);
         foreach (string one in parts)
         {

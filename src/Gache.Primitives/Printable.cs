@@ -14,8 +14,9 @@ public static partial class Printable
         : text;
 
     /// <summary>Hides the password of each <c>USER:PASSWORD@HOST</c> in a message that repeats what was typed.</summary>
-    public static string WithoutPasswords(string message) => Password().Replace(message, ":***");
+    public static string WithoutPasswords(string message) => Password().Replace(message, "***");
 
-    [GeneratedRegex(@":(?!//)\S+(?=@)")]
+    // The password follows a scheme or a colon. In a quoted address it may have blanks.
+    [GeneratedRegex(@"(?<=://|:(?!//))(\S+(?=@)|(?<= '[^\s']*)[^']+(?=@[^\s']+'))")]
     private static partial Regex Password();
 }

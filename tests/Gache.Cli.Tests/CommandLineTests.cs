@@ -98,13 +98,16 @@ public sealed class CommandLineTests
     [InlineData("get", "key", "--at", "redis://shop:hunter2@127.0.0.1:8000")]
     [InlineData("get", "key", "--at", "a:1,http://:x/hunter2@b:2")]
     [InlineData("get", "key", "--at", "shop:me@hunter2@127.0.0.1:8000")]
+    [InlineData("get", "key", "--at", "shop:hunter2,more@127.0.0.1:8000")]
+    [InlineData("get", "key", "--at", "shop:hunter2 more@127.0.0.1:8000")]
+    [InlineData("get", "key", "--at", "redis://hunter2@127.0.0.1:8000")]
     [InlineData("app", "list", "redis://shop:hunter2@127.0.0.1:8000")]
     [InlineData("cluster", "add", "http://shop:hunter2@127.0.0.1:8000")]
     public async Task An_error_does_not_repeat_the_password_of_a_URL(params string[] args)
     {
         Said said = await Words.TypeAsync(args);
         Assert.Equal(64, said.ExitCode);
-        Assert.Contains(":***@", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("***@", said.Errors, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", said.Errors, StringComparison.Ordinal);
     }
 
