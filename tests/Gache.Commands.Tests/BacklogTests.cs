@@ -339,6 +339,7 @@ public sealed class BacklogTests : IDisposable
     [InlineData("flase")]
     [InlineData("Disable")]
     [InlineData("of")]
+    [InlineData("N")]
     public void A_policy_a_stray_sign_or_a_mistyped_no_is_no_list_of_queues(string list)
     {
         Assert.Null(CacheKeys.ParseOverflow(list, out string? error));

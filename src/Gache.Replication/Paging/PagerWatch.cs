@@ -55,9 +55,9 @@ internal sealed class PagerWatch
         long wholeBytes = WholeBytesOf(memoryBytes) + (state.Options.IsDiskInMemory ? memoryBytes / 16 : 0); // such a disk frees nothing
         bool fits = !space.Data.MayExceed(memoryBytes) && store.Bytes - store.PreimageBytes <= wholeBytes;
         long budgetBytes = fits ? WholeBytesOf(memoryBytes) + (memoryBytes / 8) : BudgetOf(memoryBytes, state.Options);
-        store.Pager.BudgetBytes = Math.Min(budgetBytes, state.Options.MaxResidentBytes);
         bool lendsBuffers = !fits && budgetBytes <= state.Options.MaxResidentBytes;
         store.Pager.BufferReserveBytes = lendsBuffers ? BufferBytesOf(memoryBytes, state.Options) : 0;
+        store.Pager.BudgetBytes = Math.Min(budgetBytes, state.Options.MaxResidentBytes); // last: it tolerates the excess that results
         store.EndStep();
         if (hasLogged || !store.Pager.IsInUse) return;
         hasLogged = true;

@@ -64,13 +64,13 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
     {
         if (entry.Kind != EntryKind.Command || deletions.BegunBy(entry.Payload.Span) is not { } deletion) return;
         state.MassDeletionIndex = entry.Index;
-        if (entry.Index <= lastAtStart || !state.Store.Calendar.IsSet) return; // a restart must not look like another flush
         if (state.Store.Applications.IsRemoved(deletion.Application)) // it deletes each database by its prefix
         {
             if (deletion.Application == lastRemoved) return;
             (deletion, lastRemoved) = (deletion with { Name = "the removal of an application", Database = null }, deletion.Application);
         }
 
+        if (entry.Index <= lastAtStart || !state.Store.Calendar.IsSet) return; // a restart must not look like another flush
         string date = PastMoment.NameDate(state.Store.Calendar.DateOf(state.Store.StoreTimeMilliseconds));
         string place = PastMoment.NamePlace(state.Identity.Shard, before);
 

@@ -106,7 +106,9 @@ public sealed class CacheKeys
 
         // As a list, a mistyped "false" would turn the option on.
         bool isWord = word is not "none" && word.All(char.IsAsciiLetter);
-        if (isWord && OptionSpelling.Nearest(word, ["false", "disabled", "off", "none"]) is not null)
+        bool isNearNo = word is "n" or "f" or "noo" or "nno"
+            || OptionSpelling.Nearest(word, ["false", "disabled", "off", "none"]) is not null;
+        if (isWord && isNearNo)
         {
             error = $"use yes or no. For keys with this prefix, write {word}*";
             return null;
