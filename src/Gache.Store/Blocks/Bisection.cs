@@ -23,15 +23,14 @@ internal struct Bisection
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Bisection(Block block, int low, ReadOnlySpan<byte> key)
     {
-        (records, Low, places) = (block.Records, low, block.Count - low + 1);
-        if (places > LeastRecordsForPrefix)
-        {
-            ReadOnlySpan<byte> first = records[low].Key;
-            prefixBytes = SharedBytes(first, records[block.Count - 1].Key);
-            int same = SharedBytes(first, key);
-            if (same < prefixBytes) (Low, places, prefixBytes) = (same == key.Length || key[same] < first[same] ? low : block.Count, 1, 0);
-        }
+        (records, Low, places, wanted) = (block.Records, low, block.Count - low + 1, BlockSearch.WordOf(key));
 
+        // If the first eight bytes decide the first step, the prefix is short. It is not worth the wait for two more records then.
+        if (places <= LeastRecordsForPrefix || records[low + (places >> 1) - 1].KeyWordAt(0) != wanted) return;
+        ReadOnlySpan<byte> first = records[low].Key;
+        prefixBytes = SharedBytes(first, records[block.Count - 1].Key);
+        int same = SharedBytes(first, key);
+        if (same < prefixBytes) (Low, places, prefixBytes) = (same == key.Length || key[same] < first[same] ? low : block.Count, 1, 0);
         wanted = BlockSearch.WordOf(key, prefixBytes);
     }
 
