@@ -53,7 +53,7 @@ internal sealed unsafe class ReadBuffers
         lock (spares)
         {
             keepsSpares = false;
-            while (spares.TryPop(out nint spare)) NativeMemory.Free((void*)spare);
+            Trim(0);
         }
     }
 }
