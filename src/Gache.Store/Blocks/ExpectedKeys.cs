@@ -65,6 +65,6 @@ internal struct ExpectedKey
     /// <summary>True if that block is in memory, and is no leaf.</summary>
     public bool IsAtInnerBlock;
 
-    /// <summary>The search in that block.</summary>
-    public Bisection Search;
+    /// <summary>The child of that block to which the key most likely belongs.</summary>
+    public int Child;
 }
