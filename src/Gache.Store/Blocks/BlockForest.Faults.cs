@@ -54,7 +54,14 @@ internal sealed unsafe partial class BlockForest
 
     /// <summary>Returns the root of a tree. With a key, it may be a partial leaf that has this key.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private Block Root(int tree, ReadOnlySpan<byte> key) =>
+    private Block Root(int tree, ReadOnlySpan<byte> key)
+    {
+        BeginAccess(tree);
+        return PresentRoot(tree, key);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Block PresentRoot(int tree, ReadOnlySpan<byte> key) =>
         roots[tree] is var link && LeafLink.IsWhole(link) ? new Block((byte*)link) : FaultRoot(tree, key);
 
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -67,4 +67,10 @@ internal struct ExpectedKey
 
     /// <summary>The child of that block to which the key most likely belongs.</summary>
     public int Child;
+
+    /// <summary>The memory to ask for next.</summary>
+    public nint Area;
+
+    /// <summary>Its length; 0 for none.</summary>
+    public int AreaBytes;
 }

@@ -373,6 +373,10 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return false;
     }
 
+    /// <summary>Finds an item, given its key in the tree.</summary>
+    internal virtual bool TryFindItem(int tree, ReadOnlySpan<byte> key, out BlockRecord record) =>
+        store.Table.Blocks.TryFind(tree, key, out record);
+
     /// <summary>Sets an item, given its key in the tree. Returns true if it is new.</summary>
     internal virtual bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => TryChange(collection);
 

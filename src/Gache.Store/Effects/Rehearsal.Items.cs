@@ -37,6 +37,8 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override bool LabelsLongMembers => Store.FeatureLevel >= FeatureGates.LabeledMembers;
 
+    private DeferredItems Deferred => field ??= new(table, undo, Store.Pager);
+
     /// <inheritdoc/>
     public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
     {
@@ -125,21 +127,31 @@ public sealed partial class Rehearsal
     }
 
     /// <inheritdoc/>
+    internal override bool TryFindItem(int tree, ReadOnlySpan<byte> key, out BlockRecord record) => Deferred.TryFind(tree, key, out record);
+
+    /// <inheritdoc/>
     [SkipLocalsInit]
     internal override bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         Spend((WorkOfChange / 2) + (2L * value.Length));
         if (value.Length > StoreLimits.MaxStoredBytes) Refuse(CommandEnd.TooLarge);
         if (!TryChange(collection)) return false;
+        bool defers = collection.Kind != ValueKind.List && MayDefer(collection.Tree, key, value); // each push reads its list's end
         Unsafe.SkipInit(out BlockPath path);
-        table.Blocks.Seek(collection.Tree, key, ref path);
-        if (path.IsFound && path.Record.Flags == 0 && path.Record.PlainValue.SequenceEqual(value)) return false; // only the head changes
+        if (!defers) table.Blocks.Seek(collection.Tree, key, ref path);
+        BlockRecord? old = !defers && path.IsFound ? path.Record : null;
+        if (old is { Flags: 0 } plain && plain.PlainValue.SequenceEqual(value)) return false; // only the head changes
         Write(new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value });
-        BlockRecord? old = undo.Keep(collection.Tree, key, path.IsFound ? path.Record : null);
         Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
         long added = old is { } replaced ? value.Length - replaced.ValueLength : CollectionHead.BytesOfItem(key.Length, value.Length);
         if (old is { Expires: true }) growth -= DueFields.BytesOf(key.Length);
-        table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
+        if (defers) Deferred.Add(collection.Tree, key, value);
+        else
+        {
+            undo.Keep(collection.Tree, key, old);
+            table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
+        }
+
         Note(collection, old is null ? 1 : 0, added);
         stores = true;
         CheckEntrySize();
@@ -244,6 +256,9 @@ public sealed partial class Rehearsal
         if (bytes > Math.Max((MaxEntryBytes - EntryBytes) / 8, (MaxGroupBytes - bytesOfParts) / 4)) return false;
         return growth + (items * GrowthOfRewrite) <= tally.FreeBytesFor(collection.Key.Span);
     }
+
+    /// <summary>A long command defers nothing, because its leaves may leave memory, and the copies would need more of it.</summary>
+    private bool MayDefer(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => !IsLong && Deferred.Takes(tree, key, value.Length);
 
     private Collection? Create(int slot, ReadOnlyMemory<byte> key, ValueKind kind, ulong due)
     {

@@ -43,7 +43,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private readonly KeyMap<ChangedKey> changed = new(); // by the present command
     private SnapshotCapture? capture;
     private SlotsCapture[] backups = [];
-    private (int Undo, int Effects, int Changes) before; // the present command
+    private (int Undo, int Effects, int Changes, (int, int) Deferred) before; // the present command
+    private Action? undoCommand;
     private int changes; // the records that apply will change
     private long growth; // of the state, by the present command
     private bool stores;
@@ -146,7 +147,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         usedCompactBuffers = 0;
         reachedSlots.Clear();
         (hasReachedRange, restsOnChanges, hasMetExpired, WaitsForIndexes) = (false, false, false, false);
-        (before, writtenBytes, growth, stores) = ((undo.Count, effects.Length, changes), 0, 0, false);
+        (before, writtenBytes, growth, stores) = ((undo.Count, effects.Length, changes, Deferred.Position), 0, 0, false);
         (hasPadding, mayFillGroup) = (false, IsLong && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
         (Credit, CreditChange) = (null, default);
@@ -258,7 +259,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         {
             if (mayFillGroup) DropParts();
             effects.Truncate(before.Effects);
-            UndoTo(before.Undo, willBeApplied: false);
+            Deferred.TakeBack(before.Deferred, undoCommand ??= () => UndoTo(before.Undo, willBeApplied: false));
             changes = before.Changes;
         }
         else if (replacedTombstones.Count == 0) undo.DropRepeats(); // tombstones refer to positions in that log
@@ -296,6 +297,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public byte[][] End()
     {
         namedValues.Replace(receipts, table.Blocks);
+        Deferred.Clear();
         UndoTo(0, willBeApplied: true);
         (table.Capture, capture, table.Backups, backups) = (capture, null, backups, []);
         table.IsRehearsing = Store.Pager.Clock.HoldsLeaves = false;

@@ -326,10 +326,8 @@ public sealed partial class Collection
         record = default;
         if (!Exists) return false;
         Span<byte> stored = Stored(key, stackalloc byte[ItemKeys.MaxBytes]);
-        BlockForest blocks = table.Blocks;
         bool isFound = ascending.Version == table.Version ? ascending.Search!.TryFind(stored, out record)
-            : table.IsRehearsing ? blocks.TryFindToChange(Tree, stored, out record)
-            : blocks.TryFind(Tree, stored, out record);
+            : keys.TryFindItem(Tree, stored, out record);
         return isFound && Shows(record);
     }
 
