@@ -65,7 +65,9 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
 
     /// <summary>Returns the sample with the keys of a scope; null while nobody looks.</summary>
     public RequestSample? SampleOf(Scope other) =>
-        !other.IsApplication ? sample : ofApplications.TryGetValue(other, out NodeTop? one) ? one.sample : null;
+        !other.IsApplication ? sample
+        : Volatile.Read(ref leases) > 0 && ofApplications.TryGetValue(other, out NodeTop? one) ? one.sample
+        : null;
 
     /// <summary>Returns what is known now, and starts or prolongs the sampling. It never waits for the replica.</summary>
     public TopReport Report()

@@ -15,7 +15,6 @@ using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Commands;
-using Gache.Store.Slots;
 using Gache.Store.WriteLimits;
 
 namespace Gache.Redis.Sessions;
@@ -35,9 +34,9 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
 
     private readonly KeyReads reads = new() { IsRetried = true, MostKeptKeys = keptCommands };
     private readonly KeyWrites writes = new() { MostKeptWrites = keptCommands };
+    private readonly StoredKeys keys = new();
     private RedisCommand? only; // the row of all commands, if they have the same name
     private ReadLevel level;
-    private int database;
 
     /// <summary>The number of commands that were taken.</summary>
     public int Count => reads.Count + writes.Count;
@@ -62,7 +61,8 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         if (session is not { Queue: null, OnlyReceives: false, IsEnding: false, IsTracking: false }) return 0;
         if (host.Shard is not { } own) return 0;
         if (first.IsWrite && own.Status.IsAtLimit) return 0; // the limit needs the client, which only a rehearsal gets
-        if ((database = session.Database) != 0 && first.IsWrite && !TakesPlainWrites(own.Status)) return 0;
+        keys.Database = session.Database;
+        if (keys.Database != 0 && first.IsWrite && !TakesPlainWrites(own.Status)) return 0;
         if (host.Router.LevelHere(own, onlyReads: !first.IsWrite, session.LevelOfReads(own)) is not { } ofReads) return 0;
         if (ofReads == ReadLevel.LinearizableAtAnyMember && session.MayUseAnyLease) ofReads = ReadLevel.LeasedAtAnyMember;
         (Own, level, only, HasWrites) = (own, ofReads, first, first.IsWrite);
@@ -100,7 +100,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     }
 
     /// <summary>Returns a candidate with its row.</summary>
-    public Invocation InvocationOf(in RespArgs args) => new(RowOf(args), args) { Database = database };
+    public Invocation InvocationOf(in RespArgs args) => new(RowOf(args), args) { Database = keys.Database };
 
     /// <summary>Executes the commands. Then call <see cref="Reply"/> if all <see cref="HasGoneWell"/>, or <see cref="End"/>.</summary>
     /// <param name="copies">Grows with the values that the replica copies.</param>
@@ -167,6 +167,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         (Own, Permit) = (null!, null!);
         Forget();
         reads.Clear();
+        keys.Clear();
     }
 
     private static ReadOnlySpan<RespArgs> NextOf(RedisSession session) =>
@@ -177,7 +178,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     /// <summary>Returns false if the database's application is at its quota. That needs the client, like the node's limit.</summary>
     private bool TakesPlainWrites(ReplicaStatus status)
     {
-        int application = Databases.ApplicationOf(database);
+        int application = Databases.ApplicationOf(keys.Database);
         long quota = application == 0 ? 0 : host.FindApplication(application)?.Options.MaxBytes ?? 0;
         long used = quota == 0 ? 0 : status.Applications.GetValueOrDefault(application)?.Bytes ?? 0;
         return quota == 0 || (used + QuotaMarginBytes <= quota && !Limit.OfQuota(used, quota).HasReached(Limit.AtLimitPercent));
@@ -186,10 +187,9 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     private bool TryAdd(in Invocation command)
     {
         if (command.Args[1].IsEmpty) return false; // the store has another key for it
-        ReadOnlyMemory<byte> key = Databases.KeyOf(database, command.Args[1]);
+        ReadOnlyMemory<byte> key = keys.Of(command.Args[1], out int slot);
         if (command.Row.NeedsJson && !host.HasJson) return false;
         if (ReadsDocuments && !GetCommands.AsksForRoot(command.Args)) return false;
-        int slot = Slot.Of(key.Span);
         if (command.Row.Plain is not { } plain)
         {
             if (host.Router.RouteOf(slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return false;
