@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Gache.Commands;
 
@@ -212,10 +214,24 @@ internal sealed class RespReader(int maxBytes, int maxWords)
     }
 
     /// <summary>Reads a line with a number. Only the number of words may be negative.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private RespFound ReadHead(ReadOnlySpan<byte> all, byte kind, out long number)
     {
-        number = 0;
         lastHead = at;
+        if (all.Length - at < sizeof(ulong)) return ReadAnyHead(all, kind, out number);
+
+        // Nearly all numbers have few digits, so the whole line is in one word.
+        ulong line = BinaryPrimitives.ReadUInt64LittleEndian(all[at..]), rest = line >> 8;
+        (int digits, number) = (0, 0);
+        for (uint digit; (digit = (uint)(byte)rest - '0') <= 9; rest >>= 8) (digits, number) = (digits + 1, (number * 10) + digit);
+        if ((byte)line != kind || digits == 0 || (ushort)rest != ('\r' | ('\n' << 8))) return ReadAnyHead(all, kind, out number);
+        at += digits + 3;
+        return RespFound.Command;
+    }
+
+    private RespFound ReadAnyHead(ReadOnlySpan<byte> all, byte kind, out long number)
+    {
+        number = 0;
         ReadOnlySpan<byte> rest = all[Math.Min(at, all.Length)..];
         if (rest.IsEmpty) return RespFound.Incomplete;
         if (rest[0] != kind) return FailAt(rest[0]);
