@@ -29,6 +29,9 @@ public static class Databases
     /// <summary>The highest id of an application. The id 0 stands for the ordinary users.</summary>
     public const int MaxApplication = OneSlotFlag + MaxSerial;
 
+    /// <summary>No prefix of a database is longer, in bytes.</summary>
+    public const int MaxPrefixBytes = 16;
+
     private const byte TopBit = 0x80;
     private const byte WideMark = byte.MaxValue;
     private const int WideBytes = 3;
@@ -65,6 +68,19 @@ public static class Databases
 
     /// <summary>Returns the prefix of a database's keys. That of database 0 is empty.</summary>
     public static ReadOnlySpan<byte> PrefixOf(int database) => database < Count ? Prefixes[database] : WideKeyOf(database, []);
+
+    /// <summary>Writes the prefix of a database's keys, and returns its length. That is at most <see cref="MaxPrefixBytes"/>.</summary>
+    public static int WritePrefix(int database, Span<byte> to)
+    {
+        int serial = SerialOf(database / Count);
+        ReadOnlySpan<byte> start = database < Count ? Prefixes[database] : ReservedKeys.Prefix;
+        ReadOnlySpan<byte> number = database < Count ? []
+            : database / Count < OneSlotFlag ? [Part(database, 14), Part(database, 7), Part(database, 0)]
+            : [(byte)'{', Part(serial, 14), Part(serial, 7), Part(serial, 0), (byte)'}', Part(NumberOf(database), 0)];
+        start.CopyTo(to);
+        number.CopyTo(to[start.Length..]);
+        return start.Length + number.Length;
+    }
 
     /// <summary>Returns true if a prefix is that of a whole database.</summary>
     public static bool IsPrefix(ReadOnlySpan<byte> prefix) =>
@@ -128,12 +144,9 @@ public static class Databases
 
     private static byte[] WideKeyOf(int database, ReadOnlySpan<byte> name)
     {
-        // With single bytes between the spans, the compiler would build a list, and allocate four times for each key.
-        int serial = SerialOf(database / Count);
-        ReadOnlySpan<byte> number = database / Count < OneSlotFlag
-            ? [Part(database, 14), Part(database, 7), Part(database, 0)]
-            : [(byte)'{', Part(serial, 14), Part(serial, 7), Part(serial, 0), (byte)'}', Part(NumberOf(database), 0)];
-        return [.. ReservedKeys.Prefix, .. number, .. name];
+        byte[] key = new byte[PrefixBytesOf(database) + name.Length];
+        name.CopyTo(key.AsSpan(WritePrefix(database, key)));
+        return key;
     }
 
     private static byte Part(int number, int shift) => (byte)(TopBit | (number >> shift));

@@ -8,7 +8,8 @@ internal sealed class StoredKeys
 {
     private const int BufferBytes = 2 * 1024;
 
-    private byte[] prefix = [];
+    private readonly byte[] prefix = new byte[Databases.MaxPrefixBytes];
+    private int prefixBytes;
     private int? slotOfAll;
     private byte[] buffer = [];
     private int filled;
@@ -19,14 +20,15 @@ internal sealed class StoredKeys
         get;
         set
         {
-            if (field != value) (field, prefix, slotOfAll) = (value, [.. Databases.PrefixOf(value)], Scope.OfDatabase(value).Slot);
+            if (field != value)
+                (field, prefixBytes, slotOfAll) = (value, Databases.WritePrefix(value, prefix), Scope.OfDatabase(value).Slot);
         }
     }
 
     /// <summary>Returns the key of a name that is not empty, and its slot. The key is valid until <see cref="Clear"/>.</summary>
     public ReadOnlyMemory<byte> Of(ReadOnlyMemory<byte> name, out int slot)
     {
-        ReadOnlyMemory<byte> key = prefix.Length == 0 ? name : Join(name.Span);
+        ReadOnlyMemory<byte> key = prefixBytes == 0 ? name : Join(name.Span);
         slot = slotOfAll ?? Slot.Of(key.Span);
         return key;
     }
@@ -36,11 +38,11 @@ internal sealed class StoredKeys
 
     private Memory<byte> Join(ReadOnlySpan<byte> name)
     {
-        int length = prefix.Length + name.Length;
+        int length = prefixBytes + name.Length;
         if (buffer.Length - filled < length) (buffer, filled) = (new byte[Math.Max(length, BufferBytes)], 0); // earlier keys keep theirs
         Memory<byte> key = buffer.AsMemory(filled, length);
-        prefix.CopyTo(key);
-        name.CopyTo(key.Span[prefix.Length..]);
+        prefix.AsSpan(0, prefixBytes).CopyTo(key.Span);
+        name.CopyTo(key.Span[prefixBytes..]);
         filled += length;
         return key;
     }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -91,11 +92,7 @@ public sealed class KeyReads
     public void Answer(int index, in ReadAnswer answer)
     {
         answers[index] = answer;
-        if (answer.MustDispose) return;
-        copied += answer.Value.Length;
-        long lacking = Room is null ? 0 : copied - FreeCopiedBytes - Room.Bytes;
-        bool hasRoom = lacking <= 0 || Room!.TryGrow(Math.Max(lacking, FreeCopiedBytes));
-        if (!hasRoom || copied > MostCopiedBytes) NoRoom = TooManyCopies;
+        if (!answer.MustDispose) CountCopy(answer.Value.Length);
     }
 
     /// <summary>Removes all keys. Values that were read stay valid.</summary>
@@ -147,7 +144,8 @@ public sealed class KeyReads
             unapplied?.Reach(slots[i], slots[i], keys[i].Span);
             Refusal? refusal = !store.IsServed(slots[i]) ? Requests.Refusals.NotServed : NoRoom;
             if (store.PackingWork >= lastPacking) refusal ??= PackedEnough;
-            Answer(i, refusal is null ? Read(store, i, now) : new ReadAnswer(refusal));
+            if (refusal is null) Read(store, i, now);
+            else Answer(i, new ReadAnswer(refusal));
             if (refusal is null) served++;
         }
 
@@ -162,30 +160,53 @@ public sealed class KeyReads
         return loads.Awaited ?? first.Read;
     }
 
-    private ReadAnswer Read(KeyValueStore store, int index, Func<Moment> now)
+    private void Read(KeyValueStore store, int index, Func<Moment> now)
     {
-        int slot = slots[index];
-        if (!store.TryGet(slot, keys[index].Span, out ValueRef value)) return new ReadAnswer(isFound: false, revision: 0, default, null);
-        ulong? expiresIn = value.Expires ? store.RemainingMilliseconds(slot, value, now()) : null;
-        if (value.IsHead)
+        if (!store.TryGet(slots[index], keys[index].Span, out ValueRef value))
         {
-            CollectionHead head = value.Head!.Value;
-            if (head.Kind == ValueKind.Json && head.Count <= MaxDocumentBytes)
-                return new ReadAnswer(true, value.Revision, Copy(value.Document), null, expiresIn) { Collection = head.Size };
-
-            byte[]? packed = store.Pack(slot, value, MaxPackedBytes);
-            bool isOrdinary = head.Size.IsString && packed is not null && !PackedValue.HasMagic(packed);
-            CollectionSize? size = isOrdinary ? null : store.SizeOf(slot, head);
-            return new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = size };
+            answers[index] = new ReadAnswer(isFound: false, revision: 0, default, null);
+            return;
         }
 
-        if (value.IsLarge)
+        ulong? expiresIn = value.Expires ? store.RemainingMilliseconds(slots[index], value, now()) : null;
+        if (value.IsHead || value.IsLarge)
+        {
+            AnswerHeadOrLarge(store, index, value, expiresIn);
+            return;
+        }
+
+        Memory<byte> copy = Copy(value.Bytes);
+        answers[index] = new ReadAnswer(true, value.Revision, copy, null, expiresIn);
+        CountCopy(copy.Length);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)] // each read would clear its variables
+    private void AnswerHeadOrLarge(KeyValueStore store, int index, in ValueRef value, ulong? expiresIn)
+    {
+        if (value.Head is not { } head)
         {
             LargeValue large = value.Pin();
-            return new ReadAnswer(true, value.Revision, large.Memory, large, expiresIn) { MayLeaveMemory = value.MayLeaveMemory };
+            Answer(index, new ReadAnswer(true, value.Revision, large.Memory, large, expiresIn) { MayLeaveMemory = value.MayLeaveMemory });
         }
+        else if (head.Kind == ValueKind.Json && head.Count <= MaxDocumentBytes)
+        {
+            Answer(index, new ReadAnswer(true, value.Revision, Copy(value.Document), null, expiresIn) { Collection = head.Size });
+        }
+        else
+        {
+            byte[]? packed = store.Pack(slots[index], value, MaxPackedBytes);
+            bool isOrdinary = head.Size.IsString && packed is not null && !PackedValue.HasMagic(packed);
+            CollectionSize? size = isOrdinary ? null : store.SizeOf(slots[index], head);
+            Answer(index, new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = size });
+        }
+    }
 
-        return new ReadAnswer(true, value.Revision, Copy(value.Bytes), null, expiresIn);
+    private void CountCopy(int bytes)
+    {
+        copied += bytes;
+        long lacking = Room is null ? 0 : copied - FreeCopiedBytes - Room.Bytes;
+        bool hasRoom = lacking <= 0 || Room!.TryGrow(Math.Max(lacking, FreeCopiedBytes));
+        if (!hasRoom || copied > MostCopiedBytes) NoRoom = TooManyCopies;
     }
 
     private Memory<byte> Copy(ReadOnlySpan<byte> value)
