@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
-using Gache.Store.Items;
 using Gache.Store.Paging;
 using Gache.Store.Slots;
 
@@ -9,71 +8,68 @@ namespace Gache.Store.Effects;
 
 /// <summary>New items that a rehearsal inserts only if it reads items again. Otherwise it saves both the insert and its undo.</summary>
 /// <remarks>
-/// Any access to a tree of items inserts them first (<see cref="BlockForest.BeforeItems"/>). Only the search for a missing item does not.
+/// Any search in a tree of items inserts them first (<see cref="BlockForest.BeforeItems"/>), unless it is for a missing item.
 /// So nobody holds the bytes of an item while some are deferred, and no reader has to merge two sources.
+/// The table's counts and its loads from disk do not see deferred items. Commands take their counts from the heads.
 /// </remarks>
-internal sealed unsafe class DeferredItems
+internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager pager)
 {
-    private const int KeptBytes = 256 * 1024;
-    private const int KeptHashes = 4_096;
+    /// <summary>Any later command may have to insert all items at once. This many take a few milliseconds.</summary>
+    private const int MaxItems = 4_096;
 
-    private readonly SlotTable table;
-    private readonly UndoLog undo;
-    private readonly Pager pager;
-    private readonly Action insert;
+    /// <summary>Each insert may leave a free block behind until the next change. These may take a sixteenth of the memory (P10).</summary>
+    private const int BudgetBytesOfItem = 16 * BlockSizes.MaxBytes;
+
+    private const int KeptBytes = 1 << 20;
+
     private readonly ByteWriter items = new(); // a head, the key and the value of each
-    private readonly HashSet<uint> hashes = []; // a wrong match only inserts the items early
+    private readonly HashSet<uint> hashes = []; // of all items of the rehearsal; a wrong match only inserts them early
     private readonly ByteWriter lastKey = new(); // most commands search an item before they set it
     private (int Tree, long Version, bool IsFound) lastSearch;
+    private (int Bytes, int InsertedBytes) beforeCommand;
     private int insertedBytes;
 
-    public DeferredItems(SlotTable table, UndoLog undo, Pager pager) =>
-        (this.table, this.undo, this.pager, insert) = (table, undo, pager, Insert);
+    private bool IsEmpty => insertedBytes == items.Length;
 
-    /// <summary>The argument for <see cref="TakeBack"/>.</summary>
-    public (int Bytes, int InsertedBytes) Position => (items.Length, insertedBytes);
+    private Action Inserting => field ??= Insert;
 
-    /// <summary>Finds an item, as <see cref="BlockForest.TryFind"/> does.</summary>
+    /// <summary>Finds an item, as <see cref="BlockForest.TryFind(int, ReadOnlySpan{byte}, out BlockRecord)"/> does.</summary>
     public bool TryFind(int tree, ReadOnlySpan<byte> key, out BlockRecord record)
     {
         record = default;
-        bool isFound = (insertedBytes == items.Length || !IsMissing(tree, key)) && table.Blocks.TryFind(tree, key, out record);
+        bool isFound = (IsEmpty || !IsMissing(tree, key)) && table.Blocks.TryFind(tree, key, out record);
         lastSearch = (tree, table.Version, isFound);
         lastKey.Clear();
         lastKey.WriteBytes(key);
         return isFound;
     }
 
-    /// <summary>Returns true if an item is new and small, so that <see cref="Add"/> takes it.</summary>
-    public bool Takes(int tree, ReadOnlySpan<byte> key, int valueBytes)
+    /// <summary>Defers an item if it is new and small, and if there is space. For cursors that is a change of the table.</summary>
+    public bool TryAdd(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        if (key.Length + valueBytes > BlockRecord.InlineBytesMax || table.Blocks.IsEmpty(tree)) return false;
+        if (hashes.Count >= Math.Min(MaxItems, pager.BudgetBytes / BudgetBytesOfItem)) return false;
+        if (key.Length + value.Length > BlockRecord.InlineBytesMax || table.Blocks.IsEmpty(tree)) return false;
         bool isKnown = lastSearch.Tree == tree && lastSearch.Version == table.Version && key.SequenceEqual(lastKey.Written);
-        return isKnown ? !lastSearch.IsFound : IsMissing(tree, key);
-    }
-
-    /// <summary>Adds an item. That counts as a change of the table, so cursors search again.</summary>
-    public void Add(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
-    {
+        if (isKnown ? lastSearch.IsFound : !IsMissing(tree, key)) return false;
+        if (!hashes.Add(HashOf(tree, key))) return false;
         var head = new Head(tree, (ushort)key.Length, (ushort)value.Length);
         items.WriteBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<Head>(in head)));
         items.WriteBytes(key);
         items.WriteBytes(value);
-        hashes.Add(Crc32C.Compute(key, (uint)tree));
         table.NoteDeferredChange();
-        table.Blocks.BeforeItems = insert;
+        table.Blocks.BeforeItems = Inserting;
+        return true;
     }
 
     /// <summary>Inserts all deferred items. Records of keys stay where they are.</summary>
     public void Insert()
     {
         table.Blocks.BeforeItems = null;
-        if (insertedBytes == items.Length) return;
         using PagerMode waiting = pager.Wait(); // the search for each item has left its leaf in memory
-        while (insertedBytes < items.Length)
+        while (!IsEmpty)
         {
             ReadOnlySpan<byte> rest = items.Written[insertedBytes..];
-            (int tree, int keyBytes, int valueBytes) = MemoryMarshal.Read<Head>(rest);
+            (int tree, ushort keyBytes, ushort valueBytes) = MemoryMarshal.Read<Head>(rest);
             ReadOnlySpan<byte> key = rest.Slice(sizeof(Head), keyBytes);
             undo.Keep(tree, key, found: null);
             table.InsertItem(tree, key, rest.Slice(sizeof(Head) + keyBytes, valueBytes));
@@ -81,18 +77,20 @@ internal sealed unsafe class DeferredItems
         }
     }
 
-    /// <summary>Forgets the items of a refused command, and undoes its changes.</summary>
-    /// <param name="position">The <see cref="Position"/> before that command.</param>
-    /// <param name="undoCommand">Undoes its changes, and with them the inserts that it has caused.</param>
-    public void TakeBack((int Bytes, int InsertedBytes) position, Action undoCommand)
+    /// <summary>Notes the state to which a refusal of the next command leads back.</summary>
+    public void BeginCommand() => beforeCommand = (items.Length, insertedBytes);
+
+    /// <summary>Call this before a refused command is undone. The undo must insert nothing.</summary>
+    public void BeginUndo() => table.Blocks.BeforeItems = null;
+
+    /// <summary>Forgets the items of a command that was undone. The undo has also removed those that the command had inserted.</summary>
+    public void EndUndo()
     {
-        bool hasInserted = insertedBytes > position.InsertedBytes;
-        table.Blocks.BeforeItems = null;
-        undoCommand();
-        items.Truncate(position.Bytes);
-        (insertedBytes, lastSearch) = (position.InsertedBytes, default);
-        if (hasInserted) Insert(); // for good, or each further refused command would insert them again
-        else if (insertedBytes < items.Length) table.Blocks.BeforeItems = insert;
+        bool hadInserted = insertedBytes > beforeCommand.InsertedBytes;
+        items.Truncate(beforeCommand.Bytes);
+        (insertedBytes, lastSearch) = (beforeCommand.InsertedBytes, default);
+        if (hadInserted) Insert(); // for good, or each further refused command would insert them again
+        else if (!IsEmpty) table.Blocks.BeforeItems = Inserting;
     }
 
     /// <summary>Forgets all items. The undo log has those that were inserted.</summary>
@@ -100,13 +98,13 @@ internal sealed unsafe class DeferredItems
     {
         (table.Blocks.BeforeItems, insertedBytes, lastSearch) = (null, 0, default);
         items.ClearAndTrim(KeptBytes);
-        bool isOversized = hashes.Capacity > Math.Max(KeptHashes, 16 * hashes.Count); // clearing costs by the capacity
         hashes.Clear();
-        if (isOversized) hashes.TrimExcess();
     }
 
+    private static uint HashOf(int tree, ReadOnlySpan<byte> key) => Crc32C.Compute(key, (uint)tree);
+
     private bool IsMissing(int tree, ReadOnlySpan<byte> key) =>
-        !hashes.Contains(Crc32C.Compute(key, (uint)tree)) && !table.Blocks.HasInserted(tree, key);
+        !hashes.Contains(HashOf(tree, key)) && !table.Blocks.ContainsWithoutDeferred(tree, key);
 
     private readonly record struct Head(int Tree, ushort KeyBytes, ushort ValueBytes);
 }

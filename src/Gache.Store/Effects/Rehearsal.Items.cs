@@ -136,25 +136,18 @@ public sealed partial class Rehearsal
         Spend((WorkOfChange / 2) + (2L * value.Length));
         if (value.Length > StoreLimits.MaxStoredBytes) Refuse(CommandEnd.TooLarge);
         if (!TryChange(collection)) return false;
-        bool defers = collection.Kind != ValueKind.List && MayDefer(collection.Tree, key, value); // each push reads its list's end
-        Unsafe.SkipInit(out BlockPath path);
-        if (!defers) table.Blocks.Seek(collection.Tree, key, ref path);
-        BlockRecord? old = !defers && path.IsFound ? path.Record : null;
-        if (old is { Flags: 0 } plain && plain.PlainValue.SequenceEqual(value)) return false; // only the head changes
-        Write(new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value });
-        Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
-        long added = old is { } replaced ? value.Length - replaced.ValueLength : CollectionHead.BytesOfItem(key.Length, value.Length);
-        if (old is { Expires: true }) growth -= DueFields.BytesOf(key.Length);
-        if (defers) Deferred.Add(collection.Tree, key, value);
-        else
+        if (collection.Kind != ValueKind.List && TryDefer(collection.Tree, key, value)) // each push reads the end of its list
         {
-            undo.Keep(collection.Tree, key, old);
-            table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
+            WriteItem(collection, key, value, old: null);
+            return true;
         }
 
-        Note(collection, old is null ? 1 : 0, added);
-        stores = true;
-        CheckEntrySize();
+        Unsafe.SkipInit(out BlockPath path);
+        table.Blocks.Seek(collection.Tree, key, ref path);
+        if (path.IsFound && path.Record.Flags == 0 && path.Record.PlainValue.SequenceEqual(value)) return false; // only the head changes
+        BlockRecord? old = undo.Keep(collection.Tree, key, path.IsFound ? path.Record : null);
+        WriteItem(collection, key, value, old);
+        table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
         return old is null;
     }
 
@@ -258,7 +251,19 @@ public sealed partial class Rehearsal
     }
 
     /// <summary>A long command defers nothing, because its leaves may leave memory, and the copies would need more of it.</summary>
-    private bool MayDefer(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => !IsLong && Deferred.Takes(tree, key, value.Length);
+    private bool TryDefer(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => !IsLong && Deferred.TryAdd(tree, key, value);
+
+    /// <summary>Writes and counts the effect that sets an item.</summary>
+    private void WriteItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, BlockRecord? old)
+    {
+        Write(new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value });
+        Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
+        long added = old is { } replaced ? value.Length - replaced.ValueLength : CollectionHead.BytesOfItem(key.Length, value.Length);
+        if (old is { Expires: true }) growth -= DueFields.BytesOf(key.Length);
+        Note(collection, old is null ? 1 : 0, added);
+        stores = true;
+        CheckEntrySize();
+    }
 
     private Collection? Create(int slot, ReadOnlyMemory<byte> key, ValueKind kind, ulong due)
     {

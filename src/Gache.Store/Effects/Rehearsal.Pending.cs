@@ -111,12 +111,7 @@ public sealed partial class Rehearsal
     [SkipLocalsInit]
     private void RedoOnItems(int tree, in KeyEffect effect)
     {
-        if (effect.Kind == EffectKind.PutItem && MayDefer(tree, effect.Key, effect.Value))
-        {
-            Deferred.Add(tree, effect.Key, effect.Value);
-            return;
-        }
-
+        if (effect.Kind == EffectKind.PutItem && TryDefer(tree, effect.Key, effect.Value)) return;
         if (effect.Kind is EffectKind.CopyItems or EffectKind.AppendItems) Deferred.Insert(); // the undo log must have them first
         if (effect.Kind is EffectKind.PutItem or EffectKind.EditRun)
         {

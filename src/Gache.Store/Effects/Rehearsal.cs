@@ -43,8 +43,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private readonly KeyMap<ChangedKey> changed = new(); // by the present command
     private SnapshotCapture? capture;
     private SlotsCapture[] backups = [];
-    private (int Undo, int Effects, int Changes, (int, int) Deferred) before; // the present command
-    private Action? undoCommand;
+    private (int Undo, int Effects, int Changes) before; // the present command
     private int changes; // the records that apply will change
     private long growth; // of the state, by the present command
     private bool stores;
@@ -147,11 +146,12 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         usedCompactBuffers = 0;
         reachedSlots.Clear();
         (hasReachedRange, restsOnChanges, hasMetExpired, WaitsForIndexes) = (false, false, false, false);
-        (before, writtenBytes, growth, stores) = ((undo.Count, effects.Length, changes, Deferred.Position), 0, 0, false);
+        (before, writtenBytes, growth, stores) = ((undo.Count, effects.Length, changes), 0, 0, false);
         (hasPadding, mayFillGroup) = (false, IsLong && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
         (Credit, CreditChange) = (null, default);
         tally.Begin();
+        Deferred.BeginCommand();
     }
 
     /// <inheritdoc/>
@@ -259,7 +259,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         {
             if (mayFillGroup) DropParts();
             effects.Truncate(before.Effects);
-            Deferred.TakeBack(before.Deferred, undoCommand ??= () => UndoTo(before.Undo, willBeApplied: false));
+            Deferred.BeginUndo();
+            UndoTo(before.Undo, willBeApplied: false);
+            Deferred.EndUndo();
             changes = before.Changes;
         }
         else if (replacedTombstones.Count == 0) undo.DropRepeats(); // tombstones refer to positions in that log

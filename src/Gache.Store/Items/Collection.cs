@@ -146,8 +146,9 @@ public sealed partial class Collection
     /// <param name="searches">Their number. If they are many, each goes on where the last one has ended.</param>
     public void ExpectAscending(long searches)
     {
-        if (Compact is null && Exists && ascending.Version != table.Version && searches * ItemsPerSearch >= Items)
-            ascending = (table.Version, new AscendingSearch(table, Tree));
+        if (Compact is not null || !Exists || ascending.Version == table.Version || searches * ItemsPerSearch < Items) return;
+        table.Blocks.BeforeItems?.Invoke(); // that raises the version
+        ascending = (table.Version, new AscendingSearch(table, Tree));
     }
 
     /// <summary>Finds the value of an item.</summary>

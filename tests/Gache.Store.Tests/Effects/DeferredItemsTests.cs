@@ -96,6 +96,26 @@ public sealed class DeferredItemsTests : IDisposable
         Apply(keys.End());
     }
 
+    /// <summary>P10: each insert splits a full leaf, and no new block has the size of the old one.</summary>
+    [Fact]
+    public void The_inserts_leave_few_free_blocks_behind()
+    {
+        const int Items = 100_000;
+        Apply(keys.End());
+        for (int i = 0; i < Items; i += 20_000) store.Run(Key, filling => filling.Open(Key, ValueKind.Stream)!.Append(20_000, 200));
+        store.Pager.BudgetBytes = 32 << 20;
+        long before = store.Ledger.SlabBytes;
+
+        keys.Begin(default);
+        Run(items =>
+        {
+            for (int i = 0; i < Items; i += 25) items.Put(Encoding.ASCII.GetBytes($"{i:d6}x"), new byte[200]);
+            Assert.True(items.Contains("000000"u8));
+            Assert.InRange(store.Ledger.SlabBytes - before, 0, 8 << 20);
+        });
+        Apply(keys.End());
+    }
+
     private unsafe nint[] AddressesOf(byte[][] others) =>
         [.. others.Select(key => store.Table.Blocks.TryFind(Slot.Of(key), key, out var record) ? (nint)record.Address : 0)];
 
