@@ -14,6 +14,19 @@ namespace Gache.Server.Tests.Applications;
 /// <summary>P13: INFO, MONITOR, CONFIG, the metrics and the list show an application its own figures, and those of no other.</summary>
 public sealed class OwnFiguresTests
 {
+    [Fact]
+    public async Task Requests_of_the_key_api_count_as_calls_hits_and_misses()
+    {
+        await using ApplicationCluster cluster = await StartWithKeyAsync();
+        string login = $"shop:{await cluster.AddAsync("shop")}";
+        await cluster.AskAsync(HttpMethod.Post, "/key/a", "1", login);
+        foreach (string name in (string[])["a", "a", "b"]) await cluster.AskAsync(HttpMethod.Get, $"/key/{name}", login: login);
+
+        const string Label = "{app=\"shop\"}";
+        string[] lines = [$"gache_app_calls_total{Label} 4", $"gache_app_hits_total{Label} 2", $"gache_app_misses_total{Label} 1"];
+        await Polling.UntilAsync(async () => !lines.Except((await cluster.GetTextAsync(0, "/metrics")).Split('\n')).Any());
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -54,10 +54,10 @@ internal sealed class ApplicationGate(ServerParts node, Func<Scope, int> maxConn
             return;
         }
 
-        ApplicationCounters usage = node.Usage.CountersOf(scope.Application);
+        (ApplicationCounters usage, int maxConnections) = (node.Usage.CountersOf(scope.Application), maxConnectionsOf(scope));
+        bool isBeyondLimit = usage.CountRequest(1) > maxConnections;
         try
         {
-            bool isBeyondLimit = usage.CountRequest(1) > maxConnectionsOf(scope);
             if (isBeyondLimit) usage.CountRejection();
             await (isBeyondLimit
                 ? RetryStream.RefuseAsync(context, ProblemTable.Overloaded, RedisHost.TooManyConnections)
@@ -68,7 +68,21 @@ internal sealed class ApplicationGate(ServerParts node, Func<Scope, int> maxConn
             usage.CountRequest(-1);
         }
 
+        if (!isBeyondLimit) Count(context, usage);
         if (node.Top.SampleOf(scope) is { } sample) HttpSampling.Count(sample, context, scope, node.Timer.Now - began);
+    }
+
+    /// <summary>Counts an answered request as a command, and the read of one key also as a hit or a miss.</summary>
+    private static void Count(HttpContext context, ApplicationCounters usage)
+    {
+        int status = context.Response.StatusCode;
+        if (status == StatusCodes.Status307TemporaryRedirect) return; // the next node counts it
+        bool isRefused = status is StatusCodes.Status403Forbidden or StatusCodes.Status507InsufficientStorage;
+        usage.CountCall(runMicroseconds: 0, hasFailed: HttpSampling.IsError(status), isRefused);
+        bool readsKey = context.Request.Method is "GET" or "HEAD"
+            && Target.Parse(RawTarget.Of(context)).Path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal);
+        if (readsKey && status is < StatusCodes.Status400BadRequest or StatusCodes.Status404NotFound)
+            usage.CountLookups(areFound: status != StatusCodes.Status404NotFound, keys: 1);
     }
 
     /// <summary>A session of Redis commands counts itself, and a probe must pass at the limit, too.</summary>

@@ -62,6 +62,6 @@ internal sealed class HttpSampling
     }
 
     /// <summary>A missing key and a false condition are answers, as they are in Redis.</summary>
-    private static bool IsError(int status) => status is >= StatusCodes.Status400BadRequest
+    public static bool IsError(int status) => status is >= StatusCodes.Status400BadRequest
         and not (StatusCodes.Status404NotFound or StatusCodes.Status412PreconditionFailed or StatusCodes.Status499ClientClosedRequest);
 }
