@@ -30,6 +30,9 @@ internal sealed class AccessRules
     /// <summary>The hashes of the passwords and tokens that do not log in only because their application is suspended.</summary>
     private readonly HashSet<string> suspended = [];
 
+    /// <summary>The passwords of the users of suspended applications, by name. Their grants have ended.</summary>
+    private readonly Dictionary<string, (string Hash, Grant Grant)[]> suspendedPasswords = [];
+
     private AccessRules(AccessDocument document, Grant anyone) => (Document, Anyone) = (document, anyone);
 
     /// <summary>The document.</summary>
@@ -58,6 +61,8 @@ internal sealed class AccessRules
             if (owner is { IsSuspended: true })
             {
                 rules.suspended.UnionWith(user.Tokens.Values.Where(static one => !one.IsPassword).Select(static one => one.Hash));
+                IEnumerable<AccessToken> passwords = user.Tokens.Values.Where(one => one.IsPassword && !user.IsOff && !(one.Ends <= now));
+                rules.suspendedPasswords[name] = [.. passwords.Select(one => (one.Hash, EndedGrantOf(name)))];
                 continue;
             }
 
@@ -120,6 +125,9 @@ internal sealed class AccessRules
     /// <summary>Returns true if a token or an application's password would log in, but its application is suspended.</summary>
     public bool IsSuspended(ReadOnlySpan<char> secret) => suspended.Count > 0 && suspended.Contains(HashOf(secret));
 
+    /// <summary>Returns the passwords that a user would have if its application were not suspended; null for any other user.</summary>
+    public (string Hash, Grant Grant)[]? SuspendedPasswordsOf(string name) => suspendedPasswords.GetValueOrDefault(name);
+
     /// <summary>Returns the rights of a user that another node names; null if the token or the user is gone.</summary>
     public Grant? Find(ForwardedLogin login) => login.Token.Length == 0
         ? Anyone
@@ -162,6 +170,13 @@ internal sealed class AccessRules
     }
 
     private Grant? Find(string name, string id) => logins.GetValueOrDefault((name, id)).Grant is { HasEnded: false } grant ? grant : null;
+
+    private static Grant EndedGrantOf(string name)
+    {
+        var grant = new Grant(name, UserToken, AccessUser.Nobody, null, null);
+        grant.End();
+        return grant;
+    }
 
     private static Grant Next(
         Grant? old, string name, string token, AccessUser user, Scope scope, DateTimeOffset? ends, AccessKeeper? keeper)

@@ -102,7 +102,8 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
         if (mayLackPassword && rules?.FindWithoutPassword(user) is { } open) return WithUser(LoginResult.Of(open), rules);
         if (Passwords.FaultOf(secret) is not null) return LoginResult.Wrong; // PBKDF2 would ignore zero bytes at the end
         RequiredPasswords? ofNode = user == Passwords.DefaultUser ? Required : null;
-        (string Hash, Grant Grant)[] stored = rules?.PasswordsOf(user) ?? [];
+        (string Hash, Grant Grant)[]? suspended = rules?.SuspendedPasswordsOf(user); // only the right password learns of that
+        (string Hash, Grant Grant)[] stored = suspended ?? rules?.PasswordsOf(user) ?? [];
         if (ofNode is not null) stored = [.. stored.Where(static one => PasswordHash.Is(one.Hash))]; // the option replaces ACL rules
         LoginResult result = LoginResult.Wrong;
         if (ofNode is not null || stored.Length > 0)
@@ -115,7 +116,7 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
                 : FindStoredAsync(stored, secret, digest, late)).ConfigureAwait(false);
         }
 
-        return result.Grant is { HasEnded: true } ? LoginResult.Wrong
+        return result.Grant is { HasEnded: true } ? LoginResult.Wrong with { Why = suspended is null ? null : Refused.Suspended }
             : result.Outcome == LoginOutcome.Wrong && rules is null && NeedsUsers(name, secret) ? new LoginResult(LoginOutcome.UsersUnknown)
             : stored.Any(one => one.Grant == result.Grant && one.Grant.Ends is null && !PasswordHash.Is(one.Hash))
                 ? WithUser(result, rules!)

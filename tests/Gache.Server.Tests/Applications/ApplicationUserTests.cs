@@ -180,7 +180,8 @@ public sealed class ApplicationUserTests
 
         Assert.True(await shop.SkipUntilClosedAsync() && await dev.SkipUntilClosedAsync());
         await PlayAsync(administrator, "RPUSH jobs 1 => :1\nLLEN jobs => :1");
-        await PlayAsync(blog, $"SET a 1 => OK\nAUTH {password} => -WRONGPASS the application is suspended\nAUTH dev pw => -WRONGPASS");
+        await PlayAsync(blog, $"SET a 1 => OK\nAUTH {password} => -WRONGPASS the application is suspended");
+        await PlayAsync(blog, "AUTH dev pw => -WRONGPASS the application is suspended\nAUTH dev guess => -WRONGPASS the user name");
         Assert.Contains("suspended", $"{await PostAsync(cluster, $"shop:{password}", """["PING"]""")}", StringComparison.Ordinal);
         Assert.Matches("shop .* suspended", await cluster.TypeAsync("app list"));
         await cluster.TypeAsync("app add shop"); // a repeated playbook does not resume it
