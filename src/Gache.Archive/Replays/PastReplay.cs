@@ -69,6 +69,13 @@ public sealed class PastReplay : IDisposable
         .OrderBy(static one => one.IndexBefore)
         .TakeLast(MaxDeletions);
 
+    /// <summary>Returns false if an application lived in one slot of another shard at that moment.</summary>
+    public bool MayHaveKeysOf(string application) =>
+        Store.Applications.All.FirstOrDefault(one => one.Name == application) is not { } known
+        || Databases.SlotOfApplication(known.Id) is not { } slot
+        || Store.IsServed(slot)
+        || Store.RecordCountOf(slot) > 0;
+
     /// <summary>Takes the next piece.</summary>
     /// <exception cref="PastRefusedException">The member cannot give the moment.</exception>
     public void Take(ReadOnlySpan<byte> piece)

@@ -43,7 +43,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         }
 
         if (typed.Time is { } time) tell($"as of {TypedMoment.Describe(time, clock)}");
-        else WarnOfMissingPlaces(shards);
+        else if (typed.Application is null or "") WarnOfMissingPlaces(shards); // only a replay shows the shard of an application
         ulong date = (ulong?)typed.Time?.ToUnixTimeMilliseconds() ?? ulong.MaxValue;
         using var handed = new ScratchFile(Scratch);
 
@@ -134,6 +134,12 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         }
 
         if (typed.PlaceOf(shard.Id) is not null) return;
+        if (typed.Application is [_, ..] application)
+        {
+            if (!replay.MayHaveKeysOf(application)) return;
+            if (typed.Time is null) WarnOfMissingPlaces([shard]);
+        }
+
         foreach ((string name, ulong date, ulong before) in replay.LastDeletionsOf(typed.Application))
         {
             if (date + CloseDeletionMilliseconds < replay.Date) continue;

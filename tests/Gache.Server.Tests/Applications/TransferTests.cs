@@ -154,8 +154,13 @@ public sealed class TransferTests
 
         Assert.DoesNotContain("a flush", await cluster.TypeAsync("import --as-of 1s --app shop"), StringComparison.Ordinal);
         Assert.DoesNotContain("a flush", await cluster.TypeAsync("import --as-of 1s --no-apps"), StringComparison.Ordinal);
-        Assert.Contains("a flush", await cluster.TypeAsync("import --as-of 1s --app blog"), StringComparison.Ordinal);
+        string warned = await cluster.TypeAsync("import --as-of 1s --app blog");
+        Assert.Contains("a flush", warned, StringComparison.Ordinal);
         Assert.Contains("a flush", await cluster.TypeAsync($"backup {cluster.PathOf("gache")} --as-of 1s"), StringComparison.Ordinal);
+
+        // The other shard has none of its keys, so it needs no log position.
+        string place = warned.Split("use --as-of ")[1].Split()[0];
+        Assert.DoesNotContain("--as-of has no", await cluster.TypeAsync($"import --as-of {place} --app blog"), StringComparison.Ordinal);
     }
 
     [Fact]
