@@ -280,7 +280,9 @@ internal sealed class TransferReport : IDisposable
             _ => $" {NameOf(outcome)}",
         });
         string time = string.Create(CultureInfo.InvariantCulture, $"{clock.GetElapsedTime(began).TotalSeconds:0.0} s");
-        string end = mode is TransferMode.DryRun or TransferMode.Verify ? " Nothing was written." : "";
+        string end = mode is TransferMode.DryRun or TransferMode.Verify ? " Nothing was written."
+            : hasStopped && mode == TransferMode.Copy ? " Keys that were still being sent may have arrived, too."
+            : "";
         foreach ((_, string title, string[] lines) in sections)
             end += $"\n{title}:{(lines is [] ? " none" : string.Concat(lines.Select(static line => $"\n  {Printable.Line(line)}")))}";
         return $"{(hasStopped ? "Stopped after" : "Done in")} {time}: {string.Join(", ", parts)}.{end}";
