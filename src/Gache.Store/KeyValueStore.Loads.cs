@@ -17,6 +17,7 @@ public sealed partial class KeyValueStore
     /// <summary>So many items of a removed collection are deleted with few reads.</summary>
     private const int FewSweptItems = 256;
 
+    private const int FirstItems = 16;
     private const int Removal = int.MaxValue;
 
     private BlockForest.DueVisitor? loadExpired;
@@ -29,6 +30,16 @@ public sealed partial class KeyValueStore
     {
         if (!key.IsEmpty && table.Blocks.Load(Slot.Of(key), key, ref loads) is { } record && withValue)
             Pager.Values.Load(record, ref loads);
+    }
+
+    /// <summary>Loads the first items of a key's collection, once its record is in memory. A small collection has no others.</summary>
+    [SkipLocalsInit]
+    internal void LoadFirstItems(ReadOnlySpan<byte> key, ref Loads loads)
+    {
+        int slot = Slot.Of(key);
+        if (key.IsEmpty || table.Blocks.Load(slot, key, ref loads) is not { IsHead: true, Head: { IsCompact: false } head }) return;
+        ReadOnlySpan<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        table.Blocks.LoadItems(Trees.ItemsOf(slot), prefix, Math.Min(head.Count, FirstItems), ref loads);
     }
 
     /// <summary>Loads what the changes of a command need.</summary>

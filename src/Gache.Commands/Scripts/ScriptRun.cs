@@ -3,6 +3,7 @@ using Gache.Commands.Scripts.Functions;
 using Gache.Lua;
 using Gache.Store;
 using Gache.Store.Effects;
+using Gache.Store.Paging;
 
 namespace Gache.Commands.Scripts;
 
@@ -23,6 +24,7 @@ internal sealed class ScriptRun
 
     private readonly LuaRun lua = new(RedisLibrary.Globals);
     private CommandContext context = null!;
+    private ScriptGuess? guess; // only while data is on disk
     private bool mayWrite;
     private RespError? lastError; // of the script's commands; the script may still pass it on to its client
     private long reportedWork; // the part of the interpreter's work that the keyspace has counted
@@ -50,10 +52,15 @@ internal sealed class ScriptRun
         (DatabaseKeys database, bool isVersion3) = (context.Keys, context.Reply.IsVersion3);
         (run.context, run.mayWrite, run.reportedWork, run.IsVersion3) = (context, mayWrite && !script.IsReadOnly, 0, false);
         context.ScriptTime = null;
+        run.guess = context.Stored is AppliedKeys { MayGuess: true } applied ? new ScriptGuess(applied, run.lua) : null;
         (LuaValue result, string? error, ErrorKind kind) = (default, null, ErrorKind.OfScript);
         try
         {
             result = run.Execute(script, args, firstKey, keys);
+        }
+        catch (Exception end) when (run.guess is { IsOn: true } && end is LuaErrorException or LuaLimitException or RefusedException)
+        {
+            // The script has worked with guessed replies, so its end means nothing.
         }
         catch (LuaErrorException failure)
         {
@@ -75,7 +82,7 @@ internal sealed class ScriptRun
         finally
         {
             run.ReportWork();
-            (run.context, context.Keys, context.Reply.IsVersion3) = (null!, database, isVersion3);
+            (run.context, run.guess, context.Keys, context.Reply.IsVersion3) = (null!, null, database, isVersion3);
         }
 
         int from = context.Replies.Length;
@@ -102,7 +109,10 @@ internal sealed class ScriptRun
     public LuaValue Call(ReadOnlySpan<LuaValue> arguments, out bool isError)
     {
         isError = true;
-        if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, NoteError(error).Text);
+        if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error)
+            return guess is { IsOn: true } ? throw new RefusedException(lua.Line) : ScriptErrors.TableOf(lua, NoteError(error).Text);
+
+        if (guess?.Takes(row!) is true) return Guess(row!, args, out isError);
         context.NeedsLeader = context.NeedsLeader || !row!.OnlyReadsKeys(args);
         if (context.Stored.IsOfFollower && context.NeedsLeader)
         {
@@ -116,8 +126,16 @@ internal sealed class ScriptRun
         long workBefore = context.Stored.WorkLeft;
         context.Reply.IsVersion3 = IsVersion3;
         context.Stored.FreeReadData();
-        if (FindForbidden(row!, args) is not { } forbidden) row!.Run!(context, args);
-        else context.Refuse($"{forbidden}. Nothing was done.");
+        try
+        {
+            if (FindForbidden(row!, args) is not { } forbidden) row!.Run!(context, args);
+            else context.Refuse($"{forbidden}. Nothing was done.");
+        }
+        catch (ColdDataException cold) when (guess is not null)
+        {
+            if (!guess.TryBegin(row!, cold)) throw;
+            return Guess(row!, args, out isError);
+        }
 
         if (context.Stored.IsRefused) throw new RefusedException(lua.Line);
         if (row!.IsWrite) context.ReadByScripts?.NoteWrite();
@@ -132,6 +150,7 @@ internal sealed class ScriptRun
         isError = reply[0] == '-';
         if (isError) NoteError(context.Reply.LastError! with { Text = Replies.ErrorOf(reply)! });
         LuaValue value = ScriptReplies.Read(lua, ref reply);
+        if (!isError) guess?.NoteReply(row, value, context.Replies.Length - from);
         context.Replies.Truncate(from);
         return value;
     }
@@ -171,6 +190,12 @@ internal sealed class ScriptRun
         return lua.Call(callback, TableOf(args, firstKey, firstKey + keys), TableOf(args, firstKey + keys, args.Count));
     }
 
+    private LuaValue Guess(CommandRow row, in RespArgs args, out bool isError)
+    {
+        isError = false;
+        return guess!.IsOver ? throw new RefusedException(lua.Line) : guess.Answer(row, args, context.Keys.Database);
+    }
+
     private LuaTable TableOf(in RespArgs args, int first, int end)
     {
         LuaTable table = lua.NewTable(end - first);
@@ -189,7 +214,7 @@ internal sealed class ScriptRun
     {
         ReportWork();
         if (context.Kill is { IsKilled: true }) context.Refuse(ScriptKill.Error);
-        if (context.Stored.IsRefused) throw new RefusedException(lua.Line);
+        if (context.Stored.IsRefused && guess is not { IsOn: true, IsOver: false }) throw new RefusedException(lua.Line);
     }
 
     private void CheckAllocation(long bytes)

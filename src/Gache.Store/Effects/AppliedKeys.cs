@@ -34,6 +34,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>A command that meets cold data after this much work is not tried again in the step: about 3 ms.</summary>
     private const long MaxRepeatedWork = 8L << 20;
 
+    /// <summary>A long script begins again after a guess. That pays from some waits on, and only while little is lost.</summary>
+    private const int LeastWaitsBeforeGuess = 4, MostWaitsBeforeGuess = 256;
+
     private const int MaxLoadedKeys = 1_024;
     private const int NamedKeysAhead = 128;
 
@@ -54,6 +57,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private LinkKind? linking; // of the present command; null if its links are not noted
     private BitArray? namedSlots; // of the present command, if its links are required
     private Queue<ReadOnlyMemory<byte>>? named; // by the present long command, and not read ahead yet
+    private GuessedKeys? guessed; // by the present command
+    private GuessedKeys? guessedBefore; // by the first run of the present long command
+    private long blockingReadsBefore; // the present command
     private bool awaitsValue;
     private long nextCheck;
     private SlotSet? without;
@@ -111,6 +117,19 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>True if the present request has waited for the disk so often that its command should rather run as a long one.</summary>
     public bool HasWaitedEnough { get; set; }
 
+    /// <summary>True if the caller runs a long command again that <see cref="HasGuessed"/>.</summary>
+    public bool RepeatsAfterGuess { get; set; }
+
+    /// <summary>True if a script of the present command may have to guess its keys.</summary>
+    public bool MayGuess => store.Pager.IsInUse && (!IsLong || (RepeatsAfterGuess && guessedBefore is null));
+
+    /// <summary>True if a long script waits for one read after another, and has only just begun.</summary>
+    public bool IsGuessDue => IsLong && work - workBefore < MaxCommandWork
+        && store.Pager.BlockingReads - blockingReadsBefore is >= LeastWaitsBeforeGuess and <= MostWaitsBeforeGuess;
+
+    /// <summary>True if the last command was refused by <see cref="BeginGuess"/>.</summary>
+    public bool HasGuessed => guessed is not null;
+
     /// <summary>True if <see cref="FreeReadData"/> may move records during the present command.</summary>
     internal bool MayFreeReadData => freesAtBytes != long.MaxValue;
 
@@ -131,7 +150,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>Begins a series of commands.</summary>
     public virtual void Begin(Moment now)
     {
-        (Now, work, nextCheck) = (now, 0, WorkBetweenChecks);
+        (Now, work, nextCheck, guessed) = (now, 0, WorkBetweenChecks, null);
         coldBefore = (store.ColdWork, store.Pager.LoadedBytes);
         meter.Begin();
     }
@@ -146,8 +165,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public sealed override void ReadAhead(IEnumerable<ReadOnlyMemory<byte>> keys)
     {
-        named = MayFreeReadData ? new Queue<ReadOnlyMemory<byte>>(keys) : null;
-        for (int i = 0; i < NamedKeysAhead && named is not null; i++) LoadNextNamed();
+        if (MayFreeReadData) BeginReadAhead(keys.Concat(guessedBefore?.All ?? []));
     }
 
     /// <inheritdoc/>
@@ -166,6 +184,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
         (linking, HoldsDates, Awaited, named) = (null, false, null, null);
+        (guessedBefore, guessed, blockingReadsBefore) = (IsLong ? guessed : null, null, store.Pager.BlockingReads);
         maxWork = !IsLong ? MaxCommandWork : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         freesAtBytes = IsLong && store.Pager.IsInUse ? store.Pager.LoadedBytes + WalkAhead.SliceBytes : long.MaxValue;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
@@ -183,13 +202,25 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         (Awaited, awaitsValue) = (isLarge ? null : cold.Read, cold.IsOfValue);
     }
 
+    /// <summary>Refuses the present command, so that its script can name the keys for its next run.</summary>
+    /// <param name="cold">The read that the command waits for; null for a long command.</param>
+    /// <returns>The list for these keys; null if no such run follows.</returns>
+    public GuessedKeys? BeginGuess(ColdDataException? cold)
+    {
+        if (IsRefused) return null;
+        if (cold is null) Refuse(CommandEnd.EntryFull);
+        else Refuse(cold);
+        return guessed = Verdict == CommandEnd.EntryFull ? new GuessedKeys() : null;
+    }
+
     /// <summary>After a command has met cold data, reads the keys that it and the next commands name. They then wait only once.</summary>
     public void LoadNamed(IEnumerable<ReadOnlyMemory<byte>> keys)
     {
         var loads = new Loads(isGuess: false) { Awaited = Awaited };
-        foreach (ReadOnlyMemory<byte> key in keys.Take(MaxLoadedKeys))
+        foreach (ReadOnlyMemory<byte> key in (guessed?.All ?? []).Concat(keys).Take(MaxLoadedKeys))
         {
             if (!loads.IsCut) store.LoadKey(key.Span, awaitsValue, ref loads);
+            if (!loads.IsCut && HasGuessed) store.LoadFirstItems(key.Span, ref loads);
         }
 
         Awaited = loads.Awaited;
@@ -452,10 +483,18 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return Verdict == CommandEnd.Done;
     }
 
-    private void LoadNextNamed()
+    /// <summary>Begins the reads of the first keys. Call <see cref="LoadNextNamed"/> for each key that is used.</summary>
+    private protected void BeginReadAhead(IEnumerable<ReadOnlyMemory<byte>> keys)
     {
+        named = new Queue<ReadOnlyMemory<byte>>(keys);
+        for (int i = 0; i < NamedKeysAhead; i++) LoadNextNamed();
+    }
+
+    private protected void LoadNextNamed()
+    {
+        if (named is null) return;
         var loads = new Loads(isGuess: true);
-        if (named!.TryPeek(out ReadOnlyMemory<byte> key)) store.LoadKey(key.Span, withValue: false, ref loads);
+        if (named.TryPeek(out ReadOnlyMemory<byte> key)) store.LoadKey(key.Span, withValue: false, ref loads);
         if (!loads.IsCut && !named.TryDequeue(out _)) named = null;
     }
 

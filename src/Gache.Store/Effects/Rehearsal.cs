@@ -428,8 +428,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private void WriteKeyEffects()
     {
         if (hasCopiedValues) WriteCopiedValues();
+        if (MayFreeReadData) BeginReadAhead(changed.Entries.ToArray().Select(static one => one.Key)); // they may have left memory
         foreach (ref var entry in changed.Entries)
         {
+            if (MayFreeReadData) LoadNextNamed();
             ReadOnlyMemory<byte> key = entry.Key;
             ref readonly ChangedKey change = ref entry.Value;
             if (EntryBytes > MaxEntryBytes || IsRefused) break;

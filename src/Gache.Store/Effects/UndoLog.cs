@@ -4,6 +4,7 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Items;
 using Gache.Store.Memory;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Effects;
@@ -17,6 +18,7 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
 {
     private const int KeptBytes = 256 * 1024;
     private const int ChunkBytes = 1_000_000;
+    private const int RecordsAhead = 128;
 
     private readonly Stack<byte[]> chunks = new();
     private readonly ByteWriter bytes = new(); // the records after the last chunk
@@ -105,9 +107,14 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
     public void UndoTo(int count, bool willBeApplied)
     {
         lastKey = lastItem = default;
-        for (; Count > count; Count--)
+        bool mayBeCold = ledger.Pager is { IsInUse: true, Clock.HoldsLeaves: false };
+        for (int loaded = 0, loadedFrom = 0; Count > count; Count--, loaded--)
         {
             if (bytes.Length == 0) bytes.WriteBytes(chunks.Pop());
+            if (loaded == 0) loadedFrom = bytes.Length;
+            for (; mayBeCold && loadedFrom > 0 && loaded < Math.Min(RecordsAhead, Count - count); loaded++)
+                loadedFrom = LoadRecord(end: loadedFrom);
+
             Trailer old = Pop<Trailer>();
             Details details = old.HasDetails ? Pop<Details>() : Details.OfItem;
             ReadOnlySpan<byte> value = Pop(old.ValueLength), key = Pop(old.KeyLength);
@@ -128,6 +135,16 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
         }
 
         if (count == 0) bytes.ClearAndTrim(KeptBytes);
+    }
+
+    /// <summary>Begins to read the leaf of a record, which a long command may have evicted. Returns the start of the record.</summary>
+    private int LoadRecord(int end)
+    {
+        Trailer old = MemoryMarshal.Read<Trailer>(bytes.Written[(end - sizeof(Trailer))..]);
+        int start = end - sizeof(Trailer) - (old.HasDetails ? sizeof(Details) : 0) - old.ValueLength - old.KeyLength;
+        var loads = new Loads(isGuess: true);
+        if (old.KeyLength > 0) table.Blocks.Load(old.Tree, bytes.Written.Slice(start, old.KeyLength), ref loads, addedBytes: int.MaxValue);
+        return start;
     }
 
     [SkipLocalsInit]
