@@ -114,8 +114,8 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
             : ("the store has reached its limit", "raise the limit");
         return new Alarm(
             AlarmCode.BacklogFull,
-            $"writes that grow the largest keys are refused, because {cause}. Workers and other keys may use a reserve. "
-            + $"Check that the workers run, delete keys, or {cure}");
+            $"writes that grow the largest keys are refused, because {cause}. Other keys may use a reserve. "
+            + $"Delete keys, or {cure}. If the refused keys are jobs, check that their workers run");
     }
 
     private string NameOf(int application) => store.Applications.Find(application)?.Name ?? "a removed one";

@@ -23,6 +23,7 @@ public sealed class BacklogTests
         Assert.StartsWith("The largest key prefixes are queue: (about ", memory.KeyDetail, StringComparison.Ordinal);
         Alarm refused = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.BacklogFull);
         Assert.Equal("The refused keys are queue: (string)", refused.KeyDetail);
+        Assert.Contains("reserve. Delete keys, or raise the limit. If the refused keys are jobs,", refused.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("queue:", memory.Text + refused.Text, StringComparison.Ordinal);
     }
 
