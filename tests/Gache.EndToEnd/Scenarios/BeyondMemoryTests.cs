@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -16,13 +17,16 @@ public sealed class BeyondMemoryTests
     private static readonly string[] Small = ["--max-memory", $"{MemoryBytes}", .. Shard.Steady];
 
     [Fact]
-    public async Task A_backlog_survives_a_failover_a_restart_and_the_restore_of_an_earlier_moment()
+    public Task A_backlog_survives_a_failover_a_restart_and_the_restore_of_an_earlier_moment() =>
+        StallMeter.RoundWithDiskAsync(Shard.SteadyElectionTimeout, PlayAsync);
+
+    private static async Task PlayAsync()
     {
         await using Shard shard = await Shard.StartAsync(3, [.. Small, "--overflow"]);
         (Node leader, string term) = (await shard.LeaderAsync(), await shard.TermAsync());
         await FillAsync(leader);
         DateTimeOffset full = DateTimeOffset.UtcNow.AddSeconds(1);
-        Assert.Equal(term, await shard.TermAsync());
+        await CheckTermAsync();
         foreach (Node node in shard.Nodes) await HasMostOnDiskAsync(node);
         await Wait.UntilAsync("the moment has passed", () => DateTimeOffset.UtcNow > full.AddSeconds(1));
 
@@ -35,7 +39,7 @@ public sealed class BeyondMemoryTests
         term = await shard.TermAsync();
         await RunAsync("backup", "saved", "--as-of", $"{full:O}", "--at", leader.Api);
         await DrainAsync(leader, 10 * Batch, Jobs);
-        Assert.Equal(term, await shard.TermAsync());
+        await CheckTermAsync();
 
         // The backup has the option, so a node that lacks it holds the jobs, too.
         await RunAsync("restore", "saved", "--raft-dir", "new");
@@ -45,6 +49,9 @@ public sealed class BeyondMemoryTests
         await DrainAsync(restored, 0, 10 * Batch);
         using var admin = new RedisCaller(restored);
         Assert.Equal(["[\"overflow\" \"yes\"]"], await admin.RepeatAsync("CONFIG GET overflow"));
+
+        async Task CheckTermAsync() =>
+            TimeLimitException.ThrowIf(term != await shard.TermAsync(), "the leader was silent for an election timeout");
 
         async Task RunAsync(params string[] arguments)
         {
