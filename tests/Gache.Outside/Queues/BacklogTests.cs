@@ -99,8 +99,9 @@ public sealed class BacklogTests
         trial.Variables["PYTHONDONTWRITEBYTECODE"] = "1";
         await trial.PauseAsync();
         await trial.FillAsync();
-        for (int n = 0; n < 2; n++) trial.StartWorker(Python, "-m", "backlog", "work");
-        await trial.ResumeAsync(jobsInProgress: 2);
+        int workers = trial.IsOnDisk ? 24 : 2; // each job waits for a dozen replies, one after the other
+        for (int n = 0; n < workers; n++) trial.StartWorker(Python, "-m", "backlog", "work");
+        await trial.ResumeAsync(jobsInProgress: workers);
         await trial.RetryAsync();
         await trial.CleanAsync(deletesBacklog: false);
     }

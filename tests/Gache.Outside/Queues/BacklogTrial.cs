@@ -24,7 +24,7 @@ internal sealed class BacklogTrial : IAsyncDisposable
         ["Sidekiq"] = 230_000,
         ["Celery"] = 125_000,
         ["BullMQ"] = 330_000,
-        ["RQ"] = 290_000,
+        ["RQ"] = 185_000,
         ["Hangfire"] = 200_000,
     };
 
@@ -54,9 +54,10 @@ internal sealed class BacklogTrial : IAsyncDisposable
     /// <summary>The environment of the queue's processes.</summary>
     public Dictionary<string, string> Variables { get; }
 
-    private Node Follower { get; }
+    /// <summary>True if the backlog exceeds the memory.</summary>
+    public bool IsOnDisk => limit is BacklogLimit.Overflow or BacklogLimit.OverflowOfApplication;
 
-    private bool IsOnDisk => limit is BacklogLimit.Overflow or BacklogLimit.OverflowOfApplication;
+    private Node Follower { get; }
 
     private bool MeetsLimit => limit != BacklogLimit.None && !IsOnDisk;
 

@@ -1,14 +1,20 @@
 """RQ's part of the backlog trial: `python3 -m backlog work` runs a worker, and any other argument one step. See ../DESIGN.md."""
+import itertools
 import os
+import random
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 from redis import Redis
 from rq import Queue, SimpleWorker, Worker, get_current_job, suspension
 
 JOBS = int(os.environ['JOBS'])
-PAYLOAD = 'x' * int(os.environ['PAYLOAD_BYTES'])
+IS_ON_DISK = 'IS_ON_DISK' in os.environ
+PAYLOAD_BYTES = int(os.environ['PAYLOAD_BYTES'])
+PAYLOAD = random.Random(0).randbytes(PAYLOAD_BYTES) if IS_ON_DISK else 'x' * PAYLOAD_BYTES  # RQ compresses its jobs
+BATCH = 500
 
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 redis = Redis.from_url(os.environ['URL'])
@@ -40,15 +46,23 @@ def note(event, number):
 
 
 def work():
-    worker = SimpleWorker if 'IS_ON_DISK' in os.environ else Worker  # a fork for each of so many jobs takes hours
+    worker = SimpleWorker if IS_ON_DISK else Worker  # a fork for each of so many jobs takes hours
     worker([children, queue], connection=redis).work(with_scheduler=True, logging_level='CRITICAL')
 
 
+def enqueue(numbers):
+    if IS_ON_DISK:
+        for batch in itertools.batched(numbers, BATCH):
+            queue.enqueue_many([Queue.prepare_data('backlog.perform', (number, PAYLOAD)) for number in batch])
+    else:
+        for number in numbers:
+            queue.enqueue_in(timedelta(seconds=1), 'backlog.perform', number, PAYLOAD)
+
+
 def fill():
-    for number in range(JOBS):
-        if number == JOBS // 2:
-            print('kill the leader', flush=True)
-        queue.enqueue_in(timedelta(seconds=1), 'backlog.perform', number, PAYLOAD)
+    enqueue(range(JOBS // 2))
+    print('kill the leader', flush=True)
+    enqueue(range(JOBS // 2, JOBS))
 
 
 def retry():
@@ -56,8 +70,8 @@ def retry():
     while failed.count < JOBS // 10:
         time.sleep(0.1)
     open('repaired', 'w').close()
-    for job in failed.get_job_ids():
-        failed.requeue(job)
+    with ThreadPoolExecutor(16 if IS_ON_DISK else 1) as callers:
+        list(callers.map(failed.requeue, failed.get_job_ids()))
 
 
 if __name__ == '__main__':
