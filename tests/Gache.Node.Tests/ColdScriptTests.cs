@@ -17,7 +17,7 @@ using Xunit;
 
 namespace Gache.Node.Tests;
 
-/// <summary>P21: a script that computes many cold keys waits for the disk a few times, and not once for each key.</summary>
+/// <summary>P21: a script or a command with many cold keys or items waits for the disk a few times, and not once for each.</summary>
 public sealed class ColdScriptTests : IDisposable
 {
     private const int Keys = 20_000;
@@ -64,6 +64,40 @@ public sealed class ColdScriptTests : IDisposable
         disk.RunJobsInEachRead();
         Assert.Equal($":{result}", Run(Loop(2_000, body), isLong: true, applies: false));
         Assert.InRange(store.Pager.BlockingReads - blockingReads, 1, (store.Pager.ReadCount - reads) / 10);
+    }
+
+    [Theory]
+    [InlineData("'ZADD', 'big', i, key .. pad", "ZADD", "1e6, name .. 'new'")]
+    [InlineData("'ZADD', 'big', i, key .. pad", "ZMSCORE", "name")]
+    [InlineData("'ZADD', 'big', i, key .. pad", "ZREM", "name .. 'missing'")]
+    [InlineData("'SADD', 'big', key .. pad", "SADD", "name .. 'new'")]
+    [InlineData("'SADD', 'big', key .. pad", "SMISMEMBER", "name")]
+    [InlineData("'SADD', 'big', key .. pad", "SREM", "name")]
+    [InlineData("'HSET', 'big', key .. pad, i", "HSET", "name, 1")]
+    [InlineData("'HSET', 'big', key .. pad, i", "HMGET", "name")]
+    [InlineData("'HSET', 'big', key .. pad, i", "HDEL", "name")]
+    public void A_command_reads_its_named_items_together(string fill, string command, string arguments)
+    {
+        Fill($"local pad = string.rep('x', 900) redis.call({fill})", Keys);
+        long blockingReads = store.Pager.BlockingReads;
+        Assert.Equal(":1", Run(ScriptOf(100), isLong: false, applies: false));
+        Assert.InRange(waits, 1, 16);
+        Assert.Equal(blockingReads, store.Pager.BlockingReads);
+
+        long reads = store.Pager.ReadCount;
+        disk.RunJobsInEachRead();
+        Assert.Equal(":1", Run(ScriptOf(2_000), isLong: true, applies: false));
+        Assert.InRange(store.Pager.BlockingReads - blockingReads, 1, (store.Pager.ReadCount - reads) / 3); // a removal may merge leaves
+
+        string ScriptOf(int names) => $$"""
+            local all = {}
+            for i = 1, {{names}} do
+                local name = 'job:' .. i * 7 .. string.rep('x', 900)
+                for _, one in ipairs({ {{arguments}} }) do all[#all + 1] = one end
+            end
+            redis.call('{{command}}', 'big', unpack(all))
+            return 1
+            """;
     }
 
     /// <summary>Each key has a length of its own, so guessed replies are wrong.</summary>

@@ -37,7 +37,7 @@ internal sealed unsafe partial class BlockForest
         if (link == 0) return null;
         if (!LeafLink.IsWhole(link) && !Suffices(link, key))
         {
-            if (!above.Inner.IsNone) ReadNeighbors(above.Inner, above.Child, StepAt(above.Inner, above.Child));
+            if (!above.Inner.IsNone && !loads.IsScattered) ReadNeighbors(above.Inner, above.Child, StepAt(above.Inner, above.Child));
             if (!TryOpen(ref link, ref loads)) return null;
         }
 
@@ -98,7 +98,7 @@ internal sealed unsafe partial class BlockForest
     private bool TryOpen(ref nint link, ref Loads loads)
     {
         if (LeafLink.IsWhole(link)) return true;
-        if (!pager.Load(LeafLink.PlaceOf(LeafLink.CopyOf(link)), ref loads) || loads.IsGuess) return false;
+        if (!pager.Load(LeafLink.PlaceOf(LeafLink.CopyOf(link)), ref loads) || loads.IsGuess || loads.IsScattered) return false;
         Fault(ref link);
         return true;
     }

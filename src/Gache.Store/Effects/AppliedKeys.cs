@@ -133,6 +133,8 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>True if <see cref="FreeReadData"/> may move records during the present command.</summary>
     internal bool MayFreeReadData => freesAtBytes != long.MaxValue;
 
+    internal Pager Pager => store.Pager;
+
     /// <summary>Is told the large values that commands find, while their replies may go into a receipt; else null.</summary>
     internal NamedValues? Found { get; private protected set; }
 

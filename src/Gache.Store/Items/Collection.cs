@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Effects;
+using Gache.Store.Paging;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 
@@ -107,6 +108,9 @@ public sealed partial class Collection
 
     internal int Slot { get; }
 
+    /// <summary>True if some items may be only on disk.</summary>
+    public bool MayBeCold => keys.Pager.IsInUse && Exists && Compact is null;
+
     /// <summary>The key, with the prefix of its database.</summary>
     public ReadOnlyMemory<byte> Key { get; }
 
@@ -149,6 +153,18 @@ public sealed partial class Collection
         if (Compact is not null || !Exists || ascending.Version == table.Version || searches * ItemsPerSearch < Items) return;
         table.Blocks.BeforeItems?.Invoke(); // that raises the version
         ascending = (table.Version, new AscendingSearch(table, Tree));
+    }
+
+    /// <summary>Begins to read the leaf of an item. Call this only if <see cref="MayBeCold"/>.</summary>
+    [SkipLocalsInit]
+    public void Load(scoped ReadOnlySpan<byte> key, ref Loads loads) =>
+        table.Blocks.Load(Tree, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), ref loads);
+
+    /// <summary>Breaks off a command that must not wait for these reads.</summary>
+    /// <exception cref="ColdDataException">They are not done, and searches must refuse.</exception>
+    public void Await(in Loads loads)
+    {
+        if (keys.Pager.Refuses) ColdDataException.ThrowIfAwaited(loads.Awaited);
     }
 
     /// <summary>Finds the value of an item.</summary>

@@ -7,6 +7,9 @@ public struct Loads(bool isGuess)
     /// <summary>True if the work comes later.</summary>
     public readonly bool IsGuess => isGuess;
 
+    /// <summary>True for many searches in no order. Their leaves wait in the buffers for their use, and no neighbors are read.</summary>
+    public bool IsScattered { get; init; }
+
     /// <summary>The last of the reads that are not done; null if the work needs no wait.</summary>
     /// <remarks>Look again when it is done. Its data may lead to further reads.</remarks>
     public PageJob? Awaited { get; internal set; }

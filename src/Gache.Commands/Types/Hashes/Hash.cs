@@ -69,7 +69,10 @@ internal readonly ref struct Hash
 
         long before = target.Count;
         for (int i = 2; i < args.Count && !context.Keys.IsRefused; i += 2)
+        {
+            NamedItems.ReadAhead(target, args, first: 2, i, step: 2);
             if (HashItems.Set(target, args.Span(i), args.Span(i + 1), keepsExpiry)) added++;
+        }
 
         if (target.Count < before + added) context.Keys.Notify(KeyEvents.Hashes, "hexpired"u8, key); // it has replaced expired fields
         return true;
@@ -115,7 +118,10 @@ internal readonly ref struct Hash
         if (items is not null)
         {
             for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
+            {
+                NamedItems.ReadAhead(items, args, first: 2, i);
                 if (HashItems.Remove(items, args.Span(i))) removed++;
+            }
 
             if (items is { MayExpire: true, Exists: true, LiveCount: 0 }) items.Renew(items.Items, keptBytes: 0); // all others have expired
             return removed;
@@ -134,6 +140,7 @@ internal readonly ref struct Hash
         if (items is null) PackedHash.ReplyValues(context, packed, args);
         for (int i = 2; items is not null && i < args.Count && !context.Keys.IsRefused; i++)
         {
+            NamedItems.ReadAhead(items, args, first: 2, i);
             if (TryGet(args.Span(i), out ReadOnlySpan<byte> value)) context.Reply.Bulk(value);
             else context.Reply.Null();
         }

@@ -43,7 +43,12 @@ internal static class SetCommands
             if (!context.Fits(args.Span(i).Length)) return;
 
         long before = set.Count;
-        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) SetItems.Add(set, args.Span(i));
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
+        {
+            NamedItems.ReadAhead(set, args, first: 2, i);
+            SetItems.Add(set, args.Span(i));
+        }
+
         context.Reply.Number(set.Count - before);
         if (set.Count > before) context.Keys.Notify(KeyEvents.Sets, "sadd"u8, args[1]);
     }
@@ -52,7 +57,12 @@ internal static class SetCommands
     {
         if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
         long before = set.Count;
-        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) SetItems.Remove(set, args.Span(i));
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
+        {
+            NamedItems.ReadAhead(set, args, first: 2, i);
+            SetItems.Remove(set, args.Span(i));
+        }
+
         context.Reply.Number(before - set.Count);
         if (set.Count < before) context.Keys.Notify(KeyEvents.Sets, "srem"u8, args[1]);
     }
@@ -61,7 +71,11 @@ internal static class SetCommands
     {
         if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
         if (args.Is(0, "SMISMEMBER"u8)) context.Reply.Array(args.Count - 2);
-        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) context.Reply.Number(SetItems.Contains(set, args.Span(i)) ? 1 : 0);
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
+        {
+            NamedItems.ReadAhead(set, args, first: 2, i);
+            context.Reply.Number(SetItems.Contains(set, args.Span(i)) ? 1 : 0);
+        }
     }
 
     private static void Count(CommandContext context, in RespArgs args)

@@ -67,6 +67,7 @@ internal static class SortedSetCommands
         double? score = null;
         for (int i = 0; i < pairs && !context.Keys.IsRefused; i++)
         {
+            NamedItems.ReadAhead(set.Items, args, first + 1, first + (2 * i) + 1, step: 2);
             MemberPlace member = set.Find(args.Span(first + (2 * i) + 1), buffer);
             score = NewScore(member.Score, scores[i], options);
             if (score is null or double.NaN || score == member.Score) continue;
@@ -123,7 +124,12 @@ internal static class SortedSetCommands
     {
         if (!SortedSetItems.TryOpen(context, args[1], out SortedSetItems set)) return;
         long removed = 0;
-        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) removed += set.Remove(args.Span(i)) ? 1 : 0;
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
+        {
+            NamedItems.ReadAhead(set.Items, args, first: 2, i);
+            removed += set.Remove(args.Span(i)) ? 1 : 0;
+        }
+
         if (removed > 0) context.Keys.Notify(KeyEvents.SortedSets, "zrem"u8, args[1]);
         context.Reply.Number(removed);
     }
@@ -132,7 +138,11 @@ internal static class SortedSetCommands
     {
         if (!SortedSetItems.TryOpen(context, args[1], out SortedSetItems set)) return;
         if (args.Is(0, "ZMSCORE"u8)) context.Reply.Array(args.Count - 2);
-        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) MemberReplies.WriteScore(context, set.ScoreOf(args.Span(i)));
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
+        {
+            NamedItems.ReadAhead(set.Items, args, first: 2, i);
+            MemberReplies.WriteScore(context, set.ScoreOf(args.Span(i)));
+        }
     }
 
     private static void Count(CommandContext context, in RespArgs args)
