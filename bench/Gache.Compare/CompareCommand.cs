@@ -45,7 +45,8 @@ internal static class CompareCommand
             HelpName = "NAMES",
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
                 + "with three nodes [set,get,get16,get1,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]; "
-                + "search [build,writes,broad,vectors]; backlog [sessions,large]; neighbours [neighbours,one,plain,slow,far,…]; "
+                + "search [build,writes,broad,vectors]; backlog [sessions,large,replay,small]; "
+                + "neighbours [neighbours,one,plain,slow,far,…]; "
                 + "web [disk,slowdisk,near]; leases [get,set,faults]; failover [kill,pause]; commands [keys,strings,hashes,…]; "
                 + "cpu [get,set,get16,set16,set16x3,…], and costly",
         };

@@ -18,21 +18,21 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
     private static readonly TimeSpan BetweenSessions = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan BetweenSyncs = TimeSpan.FromMilliseconds(10);
 
-    private readonly string program = Workbench.Built("GACHE_COMPARE_NODE");
-    private readonly string slowFlag = Path.Combine(bench.Folder, "slow-reads");
-    private readonly MarkdownTable needs = new("process", "seconds", "peak resident memory, MiB", "peak disk space, MB");
+    private readonly OperationMeter meter = new(bench, watch, stop);
 
     /// <summary>Runs the works, and prints their tables.</summary>
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
-        options.CheckWorks(["large", "sessions"]);
+        options.CheckWorks(["large", "sessions", "replay", "small"]);
         using var watch = new ResourceWatch();
         var mode = new BacklogMode(bench, watch, stop);
-        if (options.Works?.Contains("sessions") ?? true) await mode.CompareSessionsAsync(options).ConfigureAwait(false);
-        if (options.Works?.Contains("large") ?? true) await mode.RunLargeAsync(options).ConfigureAwait(false);
-    }
+        if (Wants("sessions")) await mode.CompareSessionsAsync(options).ConfigureAwait(false);
+        if (Wants("large")) await mode.RunLargeAsync(options).ConfigureAwait(false);
+        if (Wants("replay")) await new SmallKeysMode(bench, watch, stop).ReplayAsync(options).ConfigureAwait(false);
+        if (Wants("small")) await new SmallKeysMode(bench, watch, stop).OperateAsync(options).ConfigureAwait(false);
 
-    private static void Say(string text) => Console.Error.WriteLine($"bench/compare: {text}");
+        bool Wants(string work) => options.Works?.Contains(work) ?? true;
+    }
 
     private static string Ratio(double rate, double other) => Invariant($"{rate / other:0.00}");
 
@@ -42,8 +42,8 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         string circumstances = bench.Circumstances(options).Split(';')[0];
         GacheNodes[] shards =
         [
-            await StartAsync("small-overflow", ["--max-memory", "64MiB", "--overflow"]).ConfigureAwait(false),
-            await StartAsync("small-memory", ["--max-memory", "1GiB"]).ConfigureAwait(false),
+            await meter.StartAsync("small-overflow", ["--max-memory", "64MiB", "--overflow"]).ConfigureAwait(false),
+            await meter.StartAsync("small-memory", ["--max-memory", "1GiB"]).ConfigureAwait(false),
         ];
         List<Work>[] fills = [[], []], drains = [[], []];
         for (int turn = 0; turn < 2 * options.Rounds; turn++)
@@ -53,7 +53,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
             drains[next].Add(await WorkAsync(shards[next], JobsOfRound, "drain").ConfigureAwait(false));
         }
 
-        foreach (GacheNodes nodes in shards) Remove(nodes);
+        foreach (GacheNodes nodes in shards) meter.Remove(nodes);
         var table = new MarkdownTable("p99, ms", "with `--overflow`", "all in memory", "difference");
         Add("a session's `SET` during the fill", fills, static work => work.P99Milliseconds);
         Add("a session's `SET` during the drain", drains, static work => work.P99Milliseconds);
@@ -73,7 +73,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         string circumstances = bench.Circumstances(options).Split(';')[0];
         int jobs = (int)(options.BacklogMegabytes * 1_000_000L / JobBytes);
         int limitMebibytes = (options.NodeMebibytes - 200) * 4 / 5; // the rule of docs/sizing.md
-        bench.Launcher = ["env", $"LD_PRELOAD={Workbench.Built("GACHE_COMPARE_SLOW_READ")}", $"SLOW_READ_FLAG={slowFlag}"];
+        bench.Launcher = meter.Launcher;
 
         // Three nodes hold each job, so they may have fewer jobs on a small machine.
         int heldJobs = (int)Math.Min(jobs, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 6 / JobBytes);
@@ -91,7 +91,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         Console.Out.WriteLine(
             Invariant($"{circumstances}; one run. {jobs:N0} jobs of 20 kB on three nodes of {options.NodeMebibytes:N0} MiB ")
             + Invariant($"(`--max-memory {limitMebibytes}MiB`), and {heldJobs:N0} in memory. Each job came once.\n")
-            + Invariant($"During the drain, the leader read {drain.ReadBytes / 1e6:N0} MB from the device.\n\n{speed}\n{needs}"));
+            + Invariant($"During the drain, the leader read {drain.ReadBytes / 1e6:N0} MB from the device.\n\n{speed}\n{meter.Needs}"));
 
         void AddP99(string what, double cold, double held) => speed.Add(
             $"p99 of {what}, ms", Invariant($"{cold:0.0}"), Invariant($"{held:0.0}"), Invariant($"{cold - held:+0.0;-0.0} ms"));
@@ -101,79 +101,29 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
     {
         long began = Stopwatch.GetTimestamp();
         string[] limit = ["--max-memory", Invariant($"{(2L * jobs * JobBytes) + (256 << 20)}")];
-        GacheNodes nodes = await StartAsync("memory", limit).ConfigureAwait(false);
+        GacheNodes nodes = await meter.StartAsync("memory", limit).ConfigureAwait(false);
         Work fill = await WorkAsync(nodes, jobs, "fill").ConfigureAwait(false);
         Work drain = await WorkAsync(nodes, jobs, "drain").ConfigureAwait(false);
-        AddNeeds("a node with all in memory", began, nodes.Processes);
-        Remove(nodes);
+        meter.AddNeeds("a node with all in memory", began, nodes.Processes);
+        meter.Remove(nodes);
         return (fill, drain);
     }
 
     private async Task<(Work Fill, Work Drain)> RunWithOverflowAsync(int jobs, string[] limit)
     {
         long began = Stopwatch.GetTimestamp();
-        GacheNodes nodes = await StartAsync("overflow", [.. limit, "--overflow"]).ConfigureAwait(false);
+        GacheNodes nodes = await meter.StartAsync("overflow", [.. limit, "--overflow"]).ConfigureAwait(false);
         Work fill = await WorkAsync(nodes, jobs, "fill").ConfigureAwait(false);
-        AddNeeds("a node during the fill", began, nodes.Processes);
+        meter.AddNeeds("a node during the fill", began, nodes.Processes);
 
-        // The leader is lost first. Then the two others restart, one after the other.
-        began = Stopwatch.GetTimestamp();
-        int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false);
-        foreach (int n in Enumerable.Range(leader, 3).Select(static n => n % 3))
-        {
-            nodes.Processes[n].Kill();
-            await CheckAsync(nodes.Addresses[await nodes.LeaderAsync(stop).ConfigureAwait(false)], jobs).ConfigureAwait(false);
-            await nodes.StartAsync(n, stop).ConfigureAwait(false);
-            watch.Add(nodes.Processes[n], nodes.FolderOf(n));
-            await nodes.VotersAsync(stop).ConfigureAwait(false);
-        }
-
-        AddNeeds("three restarts after `kill -9`, the leader's first", began, nodes.Processes);
-        await RestoreAsync(nodes, jobs, limit).ConfigureAwait(false);
-        await ReplaceAsync(nodes).ConfigureAwait(false);
+        await meter.RestartAsync(nodes, address => CheckAsync(address, jobs)).ConfigureAwait(false);
+        await meter.RestoreAsync(nodes, limit, address => CheckAsync(address, jobs)).ConfigureAwait(false);
+        await meter.ReplaceAsync(nodes).ConfigureAwait(false);
 
         began = Stopwatch.GetTimestamp();
-        Work drain = await WorkAsync(nodes, jobs, "drain", slowFlag).ConfigureAwait(false);
-        AddNeeds("a node until the end of the drain", began, nodes.Processes);
+        Work drain = await WorkAsync(nodes, jobs, "drain", meter.SlowFlag).ConfigureAwait(false);
+        meter.AddNeeds("a node until the end of the drain", began, nodes.Processes);
         return (fill, drain);
-    }
-
-    private async Task<GacheNodes> StartAsync(string name, string[] options)
-    {
-        // After a timeout, BullMQ may add a job twice. Three nodes that share one disk must not have any.
-        string[] all = [.. GacheNodes.RedisProfile, "--election-timeout", "1500ms", "--request-timeout", "60s", .. options];
-        GacheNodes nodes = await GacheNodes.StartAsync(bench, name, program, 3, stop, options: all).ConfigureAwait(false);
-        for (int n = 0; n < nodes.Processes.Count; n++) watch.Add(nodes.Processes[n], nodes.FolderOf(n));
-        return nodes;
-    }
-
-    private async Task RestoreAsync(GacheNodes nodes, int jobs, string[] limit)
-    {
-        string saved = Directory.CreateDirectory(Path.Combine(bench.Folder, "saved")).FullName;
-        (string file, string restored) = (Path.Combine(saved, "backup"), Path.Combine(bench.Folder, "restored"));
-        await RunToolAsync("`gache backup`", saved, "backup", file, "--at", nodes.Addresses[0]).ConfigureAwait(false);
-        await RunToolAsync("`gache backup --verify`", restored, "backup", "--verify", file).ConfigureAwait(false);
-        await RunToolAsync("`gache restore`", restored, "restore", file, "--raft-dir", restored).ConfigureAwait(false);
-        File.Delete(file);
-
-        (long began, string address) = (Stopwatch.GetTimestamp(), bench.FreeAddress());
-        MeasuredServer node = bench.Start(
-            "restored", program, ["--raft-dir", restored, "-p", address.Split(':')[1], "--overflow", .. limit]);
-        watch.Add(node, restored);
-        await bench.AnswersAsync(node, $"http://{address}/readyz", stop).ConfigureAwait(false);
-        await CheckAsync(address, jobs).ConfigureAwait(false);
-        AddNeeds("the start of the restored node", began, [node]);
-        Remove(node, restored);
-    }
-
-    private async Task ReplaceAsync(GacheNodes nodes)
-    {
-        long began = Stopwatch.GetTimestamp();
-        int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false), lost = (leader + 1) % 3;
-        await nodes.ReplaceAsync(lost, nodes.Addresses[leader], stop).ConfigureAwait(false);
-        watch.Add(nodes.Processes[lost], nodes.FolderOf(lost));
-        await nodes.VotersAsync(stop).ConfigureAwait(false);
-        AddNeeds("an empty node that replaces a member", began, [nodes.Processes[lost]]);
     }
 
     /// <summary>Runs the script at the leader, beside a client that writes sessions.</summary>
@@ -197,7 +147,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
                 long began = Stopwatch.GetTimestamp();
                 await sessions.AskAsync(["SET", Invariant($"session:{n % 1_000}"), "user", "EX", "3600"], stop).ConfigureAwait(false);
                 double taken = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
-                if (!File.Exists(slowFlag)) milliseconds.Add(taken);
+                if (!File.Exists(meter.SlowFlag)) milliseconds.Add(taken);
                 await Task.Delay(BetweenSessions, stop).ConfigureAwait(false);
             }
         }
@@ -211,7 +161,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         if (script.ExitCode != 0) throw new CompareException($"the {arguments[0]} has failed:\n{server.LogTail()}");
         string output = await script.StandardOutput.ReadToEndAsync(stop).ConfigureAwait(false);
         double[] rates = [.. output.Split(' ').Select(static text => double.Parse(text, CultureInfo.InvariantCulture))];
-        Say(Invariant($"{server.Name}: the {arguments[0]} took {rates[0]:N0} jobs a second"));
+        OperationMeter.Say(Invariant($"{server.Name}: the {arguments[0]} took {rates[0]:N0} jobs a second"));
         long readBytes = watch.Of(server).ReadBytes - readBefore;
         return new Work(rates[0], rates[^1], P99Of(milliseconds), P99Of(await syncs.ConfigureAwait(false)), readBytes);
 
@@ -229,25 +179,10 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
             RandomAccess.Write(file, block, fileOffset: 0);
             RandomAccess.FlushToDisk(file);
             double taken = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
-            if (!File.Exists(slowFlag)) milliseconds.Add(taken);
+            if (!File.Exists(meter.SlowFlag)) milliseconds.Add(taken);
         }
 
         return milliseconds;
-    }
-
-    private async Task RunToolAsync(string title, string folder, params string[] arguments)
-    {
-        long began = Stopwatch.GetTimestamp();
-        MeasuredServer tool = bench.Start(arguments[0], program, arguments);
-        watch.Add(tool, folder);
-        while (!tool.HasExited)
-        {
-            watch.Poll();
-            await Task.Delay(TimeSpan.FromMilliseconds(50), stop).ConfigureAwait(false);
-        }
-
-        if (tool.ExitCode != 0) throw new CompareException($"{title} has failed:\n{tool.LogTail()}");
-        AddNeeds(title, began, [tool]);
     }
 
     private async Task CheckAsync(string address, int jobs)
@@ -255,29 +190,6 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         using RespConnection connection = await RespConnection.OpenAsync(address, stop).ConfigureAwait(false);
         string reply = (await connection.AskAsync(["LLEN", Waiting], stop).ConfigureAwait(false)).Trim(':', '\r', '\n');
         if (reply != Invariant($"{jobs}")) throw new CompareException(Invariant($"{address} has {reply} of {jobs} jobs"));
-    }
-
-    private void AddNeeds(string title, long began, IEnumerable<MeasuredServer> processes)
-    {
-        Peaks peaks = watch.Of(processes);
-        string[] cells =
-        [
-            title, Invariant($"{Stopwatch.GetElapsedTime(began).TotalSeconds:0.0}"), Invariant($"{peaks.ResidentBytes >> 20:N0}"),
-            Invariant($"{peaks.DiskBytes / 1e6:N0}"),
-        ];
-        needs.Add(cells);
-        Say($"{title}: {cells[1]} s, {cells[2]} MiB of memory, {cells[3]} MB on disk");
-    }
-
-    private void Remove(GacheNodes nodes)
-    {
-        for (int n = 0; n < nodes.Processes.Count; n++) Remove(nodes.Processes[n], nodes.FolderOf(n));
-    }
-
-    private void Remove(MeasuredServer process, string folder)
-    {
-        bench.Remove(process);
-        Directory.Delete(folder, recursive: true);
     }
 
     /// <summary>The figures of a fill or a drain. Rates are jobs a second. The bytes are the leader's reads from the device.</summary>
