@@ -118,6 +118,18 @@ public sealed class ColdScriptTests : IDisposable
         Assert.Equal(":0", Run("return redis.call('EXISTS', 'wrong')", isLong: true));
     }
 
+    /// <summary>P13: only the guess takes the branch, so the script gets no error for it.</summary>
+    [Fact]
+    public void A_guess_reads_no_key_that_is_forbidden()
+    {
+        Fill("redis.call('SET', key, string.rep('x', 800 + i % 100)) redis.call('SET', 'secret:' .. i, string.rep('x', 900))", Keys);
+        const string Branch = "if length == last then for j = 1, 500 do redis.call('GET', 'secret:' .. j * 7) end end";
+        string script = $"local last {Loop(20, $"local length = redis.call('STRLEN', key) {Branch} last = length n = n + 1")}";
+        long reads = store.Pager.ReadCount;
+        Assert.Equal(":20", Run(script, isLong: false, rights: new KeyRights([[.. "job:"u8]], [])));
+        Assert.InRange(store.Pager.ReadCount - reads, 1, 40);
+    }
+
     private static string Loop(int count, string body, int first = 0) =>
         $"local n = 0 for i = 0, {count - 1} do local key = 'job:' .. {first} + i * 7 {body} end return n";
 
@@ -131,12 +143,12 @@ public sealed class ColdScriptTests : IDisposable
     }
 
     /// <summary>Runs a script as a replica does, and returns its reply, or else the kind of its result.</summary>
-    private string Run(string script, bool isLong, bool applies = true)
+    private string Run(string script, bool isLong, bool applies = true, KeyRights? rights = null)
     {
         RespArgs args = RandomLines.ArgsOf(["EVAL", script, "0"]);
         var call = new CommandCall([new Invocation(CommandTable.Find(args.Span(0))!, args) { Script = Script.Compile(args[1].ToArray()) }])
         {
-            Options = new(false, 1 << 20, 1 << 20) { Rights = KeyRights.All },
+            Options = new(false, 1 << 20, 1 << 20) { Rights = rights ?? KeyRights.All },
         };
         for (; waits < 32; waits++)
         {

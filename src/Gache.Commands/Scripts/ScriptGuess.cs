@@ -42,9 +42,15 @@ internal sealed class ScriptGuess(AppliedKeys keys, LuaRun lua)
     }
 
     /// <summary>Notes the keys of a command, and returns its guessed reply.</summary>
-    public LuaValue Answer(CommandRow row, in RespArgs args, int database)
+    /// <remarks>The time of a read could tell whether a key exists, so the caller must have the right to it (P13).</remarks>
+    public LuaValue Answer(CommandRow row, in RespArgs args, CommandContext context)
     {
-        foreach (int i in row.Keys.In(args)) guessed!.Add(Databases.KeyOf(database, args[i]).Span);
+        foreach (int i in row.Keys.In(args))
+        {
+            if (context.Allows(row.AccessToKey(args, i), args.Span(i)))
+                guessed!.Add(Databases.KeyOf(context.Keys.Database, args[i]).Span);
+        }
+
         return lastReplies.GetValueOrDefault((row.Name, lua.Line), false);
     }
 }

@@ -51,7 +51,7 @@ internal sealed class ScriptRun
         Script script = context.Script!;
         (DatabaseKeys database, bool isVersion3) = (context.Keys, context.Reply.IsVersion3);
         (run.context, run.mayWrite, run.reportedWork, run.IsVersion3) = (context, mayWrite && !script.IsReadOnly, 0, false);
-        context.ScriptTime = null;
+        (context.ScriptTime, run.lastError) = (null, null); // the last script of this thread may have ended at cold data
         run.guess = context.Stored is AppliedKeys { MayGuess: true } applied ? new ScriptGuess(applied, run.lua) : null;
         (LuaValue result, string? error, ErrorKind kind) = (default, null, ErrorKind.OfScript);
         try
@@ -193,7 +193,7 @@ internal sealed class ScriptRun
     private LuaValue Guess(CommandRow row, in RespArgs args, out bool isError)
     {
         isError = false;
-        return guess!.IsOver ? throw new RefusedException(lua.Line) : guess.Answer(row, args, context.Keys.Database);
+        return guess!.IsOver ? throw new RefusedException(lua.Line) : guess.Answer(row, args, context);
     }
 
     private LuaTable TableOf(in RespArgs args, int first, int end)

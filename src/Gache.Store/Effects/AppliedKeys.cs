@@ -38,7 +38,8 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private const int LeastWaitsBeforeGuess = 4, MostWaitsBeforeGuess = 256;
 
     private const int MaxLoadedKeys = 1_024;
-    private const int NamedKeysAhead = 128;
+    private const int MaxGuessedItemsBytes = 2 << 20;
+    private protected const int NamedKeysAhead = 128;
 
     /// <summary>The work of finding a key.</summary>
     private const int WorkOfKey = 2_048;
@@ -167,7 +168,8 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public sealed override void ReadAhead(IEnumerable<ReadOnlyMemory<byte>> keys)
     {
-        if (MayFreeReadData) BeginReadAhead(keys.Concat(guessedBefore?.All ?? []));
+        named = MayFreeReadData ? new Queue<ReadOnlyMemory<byte>>(keys.Concat(guessedBefore?.All ?? [])) : null;
+        for (int i = 0; i < NamedKeysAhead && named is not null; i++) LoadNextNamed();
     }
 
     /// <inheritdoc/>
@@ -212,20 +214,26 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         if (IsRefused) return null;
         if (cold is null) Refuse(CommandEnd.EntryFull);
         else Refuse(cold);
-        return guessed = Verdict == CommandEnd.EntryFull ? new GuessedKeys() : null;
+        return guessed = Verdict == CommandEnd.EntryFull ? new GuessedKeys(IsLong ? int.MaxValue : MaxLoadedKeys) : null;
     }
 
     /// <summary>After a command has met cold data, reads the keys that it and the next commands name. They then wait only once.</summary>
     public void LoadNamed(IEnumerable<ReadOnlyMemory<byte>> keys)
     {
         var loads = new Loads(isGuess: false) { Awaited = Awaited };
-        foreach (ReadOnlyMemory<byte> key in (guessed?.All ?? []).Concat(keys).Take(MaxLoadedKeys))
+        long lastItemsBytes = store.Pager.LoadedBytes + MaxGuessedItemsBytes;
+        foreach (ReadOnlyMemory<byte> key in (guessed?.All ?? []).Concat(keys.Take(MaxLoadedKeys)))
         {
             if (!loads.IsCut) store.LoadKey(key.Span, awaitsValue, ref loads);
-            if (!loads.IsCut && HasGuessed) store.LoadFirstItems(key.Span, ref loads);
+            if (!loads.IsCut && HasGuessed && store.Pager.LoadedBytes < lastItemsBytes) store.LoadFirstItems(key.Span, ref loads);
         }
 
         Awaited = loads.Awaited;
+        if (!HasGuessed || Limits is null) return;
+
+        // Nothing has measured the script since its refusal. The series may be full now, and its next command must not pay for that.
+        Measure(Limits, comingBytes: 0);
+        meter.EndCommand();
     }
 
     /// <summary>Begins to note the links between the present command's slots, unless the kind is null.</summary>
@@ -485,19 +493,18 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return Verdict == CommandEnd.Done;
     }
 
-    /// <summary>Begins the reads of the first keys. Call <see cref="LoadNextNamed"/> for each key that is used.</summary>
-    private protected void BeginReadAhead(IEnumerable<ReadOnlyMemory<byte>> keys)
+    /// <summary>Begins to read the record of a key from disk. Returns false if too many reads are under way.</summary>
+    private protected bool TryLoadAhead(ReadOnlySpan<byte> key)
     {
-        named = new Queue<ReadOnlyMemory<byte>>(keys);
-        for (int i = 0; i < NamedKeysAhead; i++) LoadNextNamed();
+        var loads = new Loads(isGuess: true);
+        store.LoadKey(key, withValue: false, ref loads);
+        return !loads.IsCut;
     }
 
-    private protected void LoadNextNamed()
+    private void LoadNextNamed()
     {
-        if (named is null) return;
-        var loads = new Loads(isGuess: true);
-        if (named.TryPeek(out ReadOnlyMemory<byte> key)) store.LoadKey(key.Span, withValue: false, ref loads);
-        if (!loads.IsCut && !named.TryDequeue(out _)) named = null;
+        if (!named!.TryPeek(out ReadOnlyMemory<byte> key)) named = null;
+        else if (TryLoadAhead(key.Span)) named.Dequeue();
     }
 
     private void Link(int slot, ReadOnlySpan<byte> key)

@@ -428,10 +428,12 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private void WriteKeyEffects()
     {
         if (hasCopiedValues) WriteCopiedValues();
-        if (MayFreeReadData) BeginReadAhead(changed.Entries.ToArray().Select(static one => one.Key)); // they may have left memory
+        (int passed, int loaded) = (0, 0);
         foreach (ref var entry in changed.Entries)
         {
-            if (MayFreeReadData) LoadNextNamed();
+            // The keys of a long command may have left memory.
+            int loadEnd = MayFreeReadData ? Math.Min(changed.Count, ++passed + NamedKeysAhead) : 0;
+            while (loaded < loadEnd && TryLoadAhead(changed.Entries[loaded].Key.Span)) loaded++;
             ReadOnlyMemory<byte> key = entry.Key;
             ref readonly ChangedKey change = ref entry.Value;
             if (EntryBytes > MaxEntryBytes || IsRefused) break;

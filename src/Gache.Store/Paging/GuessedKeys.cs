@@ -3,7 +3,8 @@ using System.IO.Hashing;
 namespace Gache.Store.Paging;
 
 /// <summary>The keys that a script will probably use next, each once and in their order. See DESIGN.md, "Scripts".</summary>
-public sealed class GuessedKeys
+/// <param name="maxKeys">The most keys that will be read.</param>
+public sealed class GuessedKeys(int maxKeys)
 {
     private const int MaxBytes = 1 << 20;
     private const int BytesBesideKey = 64;
@@ -17,7 +18,7 @@ public sealed class GuessedKeys
     private int repeats; // since the last new key
 
     /// <summary>True if further guessing is of no use.</summary>
-    public bool IsComplete => bytes >= MaxBytes || repeats >= MaxRepeats;
+    public bool IsComplete => keys.Count >= maxKeys || bytes >= MaxBytes || repeats >= MaxRepeats;
 
     internal IEnumerable<ReadOnlyMemory<byte>> All => keys;
 
@@ -25,7 +26,7 @@ public sealed class GuessedKeys
     public void Add(ReadOnlySpan<byte> key)
     {
         repeats++;
-        if (!hashes.Add(XxHash3.HashToUInt64(key))) return;
+        if (IsComplete || !hashes.Add(XxHash3.HashToUInt64(key))) return;
         keys.Add(key.ToArray());
         (bytes, repeats) = (bytes + key.Length + BytesBesideKey, 0);
     }
