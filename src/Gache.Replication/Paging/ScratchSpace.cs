@@ -12,8 +12,8 @@ public sealed record ScratchSpace(IFileSystem Files, string Folder) : IScratchFo
     /// <summary>The directory that <c>TMPDIR</c> names, for a tool that writes no local files of its own.</summary>
     public static ScratchSpace Temporary => new(RealFileSystem.Instance, Path.GetTempPath());
 
-    /// <summary>The memory for the stores of a tool, in bytes.</summary>
-    public long MemoryBytes { get; init; } = 256 << 20;
+    /// <summary>The memory for the stores of a tool, in bytes. A tool may run in the small container of a node.</summary>
+    public long MemoryBytes { get; init; } = Math.Min(256 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4);
 
     /// <summary>The disk space that the tool's result needs, in bytes; 0 if it is unknown.</summary>
     public long ResultBytes { get; init; }
