@@ -48,7 +48,7 @@ internal static class CompareCommand
                 + "search [build,writes,broad,vectors]; backlog [sessions,large,replay,small]; "
                 + "neighbours [neighbours,one,plain,slow,far,…]; "
                 + "web [disk,slowdisk,near]; leases [get,set,faults]; failover [kill,pause]; commands [keys,strings,hashes,…]; "
-                + "cpu [get,set,get16,set16,set16x3,…], and costly",
+                + "cpu [get,set,get16,set16,set16x3,…], costly, and mix",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
         var profile = new Option<bool>("--profile") { Description = "starts the nodes of this build with --profile redis" };

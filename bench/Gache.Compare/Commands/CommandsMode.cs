@@ -12,28 +12,10 @@ internal static class CommandsMode
     /// <summary>Ten times the data may take this many times as long, if the time should be constant, and if it should be linear.</summary>
     private const double MaxGrowthOfConstant = 2, MaxGrowthOfLinear = 20;
 
-    public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
+    public static Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
         options.CheckWorks([.. CommandCases.All.Select(static cases => cases.Name)]);
-        Console.WriteLine(bench.Circumstances(options));
-        RedisProgram peer = RedisProgram.FindFirst();
-        string[] noRewrite = ["--auto-aof-rewrite-percentage", "0"];
-        (MeasuredServer process, int port) = await peer.StartAsync(bench, noRewrite, stop).ConfigureAwait(false);
-        using var ofPeer = new CommandMeter(process, port);
-        using CommandMeter own = await StartAsync(bench, "own", Workbench.Built("GACHE_COMPARE_NODE"), stop).ConfigureAwait(false);
-        using CommandMeter? other =
-            options.Other is null ? null : await StartAsync(bench, "other", options.Other, stop).ConfigureAwait(false);
-        CommandMeter[] meters = other is null ? [own, ofPeer] : [own, ofPeer, other];
-
-        // The waits for a quiet server block, so they must not run on a thread of the sockets.
-        await Task.Run(() => Compare(meters, peer.Title, options, stop), stop).ConfigureAwait(false);
-    }
-
-    private static async Task<CommandMeter> StartAsync(Workbench bench, string name, string program, CancellationToken stop)
-    {
-        string[] options = ["--redis-mode", "standalone", "--redis-flush"];
-        GacheNodes node = await GacheNodes.StartAsync(bench, name, program, 1, stop, options: options).ConfigureAwait(false);
-        return new CommandMeter(node.Processes[0], int.Parse(node.Addresses[0].Split(':')[1], CultureInfo.InvariantCulture));
+        return CommandMeter.RunAsync(bench, options, (meters, peer) => Compare(meters, peer, options, stop), stop);
     }
 
     private static void Compare(CommandMeter[] meters, string peer, CompareOptions options, CancellationToken stop)

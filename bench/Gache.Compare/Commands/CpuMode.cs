@@ -19,14 +19,19 @@ internal sealed class CpuMode(Workbench bench, CompareOptions options)
         ? [(One, Workbench.Built("GACHE_COMPARE_NODE")), (Other, other)]
         : [(One, Workbench.Built("GACHE_COMPARE_NODE"))];
 
-    public static Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
+    public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
         if (options.Other is not null && !File.Exists(options.Other))
             throw new CompareException($"the program {options.Other} does not exist");
 
         IEnumerable<RedisWork> all = CpuWorks.Usual.Concat(CpuWorks.Replicated).Concat(CpuWorks.Costly);
-        options.CheckWorks([.. all.Select(static work => work.Name), CpuWorks.AllCostly]);
-        return new CpuMode(bench, options).CompareAsync(stop);
+        string[] works = [.. all.Select(static work => work.Name), CpuWorks.AllCostly];
+        options.CheckWorks([.. works, .. MixCases.All.Select(static cases => cases.Name), MixCases.AllNames]);
+
+        string[] names = options.Works ?? [];
+        MixCases[] mix = [.. MixCases.All.Where(cases => names.Contains(cases.Name) || names.Contains(MixCases.AllNames))];
+        if (options.Works is null || names.Any(works.Contains)) await new CpuMode(bench, options).CompareAsync(stop).ConfigureAwait(false);
+        if (mix.Length > 0) await MixMode.RunAsync(bench, options, mix, stop).ConfigureAwait(false);
     }
 
     private async Task CompareAsync(CancellationToken stop)
