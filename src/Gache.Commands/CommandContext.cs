@@ -181,10 +181,10 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Finds a hash or a list in either form. A missing key has an empty packed one. Returns false for another type.</summary>
     internal bool TryFind(ReadOnlyMemory<byte> key, ValueKind kind, out PackedValue packed, out Collection? items)
     {
-        Collection? opened = Keys.Open(key, kind);
+        Collection? opened = stored.Open(Databases.KeyOf(Keys.Database, key), kind, out StoredBytes headless);
         items = opened is { Exists: true } ? opened : null;
-        packed = default;
-        return opened is not null || TryFindPacked(key, kind, out packed);
+        packed = opened is null ? Unpack(headless.Span) : default;
+        return opened is not null || packed.Kind == kind || stored.IsRefused;
     }
 
     /// <summary>Opens a collection that has no packed form. If the key holds another type, writes the error and returns false.</summary>
@@ -234,12 +234,5 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         draft?.ClearAndTrim(KeptDraftBytes);
         if (pooled is not null) ArrayPool<byte>.Shared.Return(pooled);
         pooled = null;
-    }
-
-    private bool TryFindPacked(ReadOnlyMemory<byte> key, ValueKind kind, out PackedValue packed)
-    {
-        StoredKey found = Keys.Find(key);
-        packed = found is { Exists: true, Head: null } ? Unpack(found.Value) : default;
-        return !found.Exists || packed.Kind == kind;
     }
 }

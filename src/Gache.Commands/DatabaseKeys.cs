@@ -65,7 +65,7 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     /// <inheritdoc cref="Keyspace.Remove"/>
     public bool Remove(ReadOnlyMemory<byte> key) => Stored.Remove(Databases.KeyOf(Database, key));
 
-    /// <inheritdoc cref="Keyspace.Open"/>
+    /// <inheritdoc cref="Keyspace.Open(ReadOnlyMemory{byte}, ValueKind)"/>
     public Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind) => Stored.Open(Databases.KeyOf(Database, key), kind);
 
     /// <inheritdoc cref="Keyspace.Create"/>

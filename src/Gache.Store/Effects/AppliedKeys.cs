@@ -319,10 +319,12 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     }
 
     /// <inheritdoc/>
-    public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
+    public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind, out StoredBytes headless)
     {
+        headless = default;
         if (kind == ValueKind.Json || !TryReach(key, out int slot)) return null; // a document has no items
         if (!TryFind(slot, key, out BlockRecord record)) return new Collection(this, store.Table, slot, key, kind, null);
+        if (!record.IsHead) headless = new StoredBytes(record);
         bool fits = record.IsHead && CollectionHead.KindOf(record.Value) == kind && !StringRecord.Is(record.Value);
         return fits ? new Collection(this, store.Table, slot, key, kind, record) : null;
     }

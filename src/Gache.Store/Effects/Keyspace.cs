@@ -124,7 +124,13 @@ public abstract class Keyspace
 
     /// <summary>Opens the collection of a key. A missing key has an empty one. It is valid until the command ends or scans.</summary>
     /// <returns>Null if the key holds something else, also a <see cref="PackedValue"/>, or if the command is refused.</returns>
-    public abstract Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind);
+    public Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind) => Open(key, kind, out _);
+
+    /// <summary>Does the same, and also gives the value of a key that has no head. So a packed value needs no second search.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="kind">The type of the collection.</param>
+    /// <param name="headless">That value; else empty. A string may have spare zeros at its end.</param>
+    public abstract Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind, out StoredBytes headless);
 
     /// <summary>Removes a key, and opens an empty collection in its place.</summary>
     /// <returns>Null if the command is refused.</returns>

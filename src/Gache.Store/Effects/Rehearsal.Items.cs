@@ -40,13 +40,14 @@ public sealed partial class Rehearsal
     private DeferredItems Deferred => field ??= new(table, undo, Store.Pager);
 
     /// <inheritdoc/>
-    public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
+    public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind, out StoredBytes headless)
     {
+        headless = default;
         Collection? known = open.Find(key);
         if (known is { Exists: true }) return known.Kind == kind && !IsRefused ? known : null;
         if (known is { IsNew: true, Due: 0 } && known.Kind == kind && !IsRefused) return known; // a command may name a missing key twice
         if (known is not null) Close(key);
-        Collection? opened = base.Open(key, kind);
+        Collection? opened = base.Open(key, kind, out headless);
         if (opened is not null) open.GetOrAdd(key) = opened;
         if (opened is { Compact: { } compact })
         {
