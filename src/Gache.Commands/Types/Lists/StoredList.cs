@@ -67,8 +67,9 @@ internal readonly ref struct StoredList
     public ReadOnlySpan<byte> At(long index)
     {
         if (items is not null) return WithItems.At(index);
-        ElementReader reader = Read(ListEnd.Left, index, 1);
-        return reader.MoveNext() ? reader.Current : default;
+        PackedValue rest = packed;
+        Take(ref rest, index);
+        return rest.Next();
     }
 
     /// <summary>Lists elements that exist, from one end towards the other.</summary>
