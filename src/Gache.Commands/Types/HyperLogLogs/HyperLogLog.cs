@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
 
 namespace Gache.Commands.Types.HyperLogLogs;
 
@@ -20,18 +22,32 @@ internal static class HyperLogLog
     }
 
     /// <summary>Estimates the number of elements, with Otmar Ertl's improved estimator. Each register is below 64.</summary>
-    public static long Estimate(ReadOnlySpan<byte> registers)
+    /// <param name="registers">The registers. They are overwritten.</param>
+    public static long Estimate(Span<byte> registers)
     {
         const double Alpha = 0.721347520444481703680; // 1 / (2 ln 2)
         Span<int> counts = stackalloc int[64];
         counts.Clear();
 
         // Registers have few different values. A vector search for each is faster than one increment for each register.
-        for (int value = 0, left = Registers; left > 0; left -= counts[value++]) counts[value] = registers.Count((byte)value);
+        ReadOnlySpan<byte> rest = DropZeroBlocks(registers);
+        for (int value = 0, left = rest.Length; left > 0; left -= counts[value++]) counts[value] = rest.Count((byte)value);
+        counts[0] += Registers - rest.Length;
         double sum = Registers * Tau((Registers - counts[RunBits + 1]) / (double)Registers);
         for (int value = RunBits; value > 0; value--) sum = (sum + counts[value]) / 2;
         sum += Registers * Sigma(counts[0] / (double)Registers);
         return (long)Math.Round(Alpha * Registers * Registers / sum, MidpointRounding.AwayFromZero);
+    }
+
+    /// <summary>Moves the blocks of registers that are not all 0 to the front, and returns them. A small set has only a few.</summary>
+    private static Span<byte> DropZeroBlocks(Span<byte> registers)
+    {
+        Span<Vector128<byte>> blocks = MemoryMarshal.Cast<byte, Vector128<byte>>(registers);
+        int kept = 0;
+        foreach (Vector128<byte> block in blocks)
+            if (block != Vector128<byte>.Zero) blocks[kept++] = block;
+
+        return MemoryMarshal.AsBytes(blocks[..kept]);
     }
 
     /// <summary>The correction for registers that are still 0. The series is summed until it no longer changes.</summary>
