@@ -65,8 +65,7 @@ public static class Numbers
 
     /// <summary>Reads a number. Returns false if the bytes are not a number, or if it needs more than 64 bits.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out long number) =>
-        Utf8Parser.TryParse(text, out number, out int used) && used == text.Length
-        && text[0] != '+' && (text[0] != '0' || text.Length == 1) && !text.StartsWith("-0"u8);
+        DecimalText.TryParse(text, out number) && text is not ([(byte)'0', _, ..] or [(byte)'-', (byte)'0', ..]);
 
     private static int Append(Span<byte> to, int at, ReadOnlySpan<byte> text)
     {

@@ -10,6 +10,8 @@ namespace Gache.Commands.Tests;
 public sealed class SetTests
 {
     [Theory]
+    [InlineData("SADD s abcdefgi abcdefghz abcdefgh 3 ! 2 => :6 | SMEMBERS s => *6 2 3 ! abcdefgh abcdefghz abcdefgi")]
+    [InlineData("SADD s z 9223372036854775808 9223372036854775807 => :3 | SMEMBERS s => *3 9223372036854775807 9223372036854775808 z")]
     [InlineData("SADD s 10 b -3 2 a 007 => :6 | SMEMBERS s => *6 -3 2 10 007 a b | SSCAN s 0 COUNT 1 => *2 0 *6 -3 2 10 007 a b")]
     [InlineData("SADD a 3 1 => :2 | SADD b 2 3 => :2 | SUNION a b => *3 1 2 3 | SPOP b 5 => *2 2 3 | EXISTS b => :0")]
     [InlineData("SADD a 1 2 => :2 | SADD b 2 3 => :2 | EXPIRE a 9 => :1 | SUNIONSTORE a b a => :3 | TTL a => :-1 | SDIFF a b => *1 1")]

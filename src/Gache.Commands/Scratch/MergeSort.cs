@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Store.Effects;
 
@@ -14,6 +15,9 @@ internal static class MergeSort
 {
     private const int WorkOfStep = 32;
     private const int StepsPerCheck = 256;
+
+    /// <summary>Up to this number, an insertion sort needs about as many comparisons, and no calls.</summary>
+    private const int FewItems = 8;
 
     /// <summary>From this number on, a <see cref="RadixSort"/> is faster. Merging then only orders equal weights.</summary>
     private const int ManyItems = 256;
@@ -57,18 +61,37 @@ internal static class MergeSort
     /// <summary>Both spans begin with the same items. They swap their roles at each level, so nothing is copied back.</summary>
     private static void SortInto(Keyspace keys, Span<Weighed> source, Span<Weighed> target, Comparison<int>? breakTie)
     {
-        if (source.Length < 2 || keys.IsRefused) return;
+        if (keys.IsRefused) return;
+        if (source.Length <= FewItems)
+        {
+            keys.Spend(2 * source.Length * WorkOfStep);
+            SortFew(target, breakTie);
+            return;
+        }
+
         int middle = source.Length / 2, left = 0, right = middle, at = 0;
         SortInto(keys, target[..middle], source[..middle], breakTie);
         SortInto(keys, target[middle..], source[middle..], breakTie);
         for (; left < middle && right < source.Length && !keys.IsRefused; at++)
         {
             if (at % StepsPerCheck == 0) keys.Spend(Math.Min(StepsPerCheck, source.Length - at) * WorkOfStep);
-            (Weighed a, Weighed b) = (source[left], source[right]);
-            bool takesRight = a.Weight == b.Weight ? breakTie?.Invoke(a.Index, b.Index) > 0 : a.Weight > b.Weight;
-            target[at] = source[takesRight ? right++ : left++];
+            target[at] = source[IsAbove(source[left], source[right], breakTie) ? right++ : left++];
         }
 
         (left < middle ? source[left..middle] : source[right..]).CopyTo(target[at..]);
     }
+
+    private static void SortFew(Span<Weighed> items, Comparison<int>? breakTie)
+    {
+        for (int i = 1; i < items.Length; i++)
+        {
+            (Weighed item, int at) = (items[i], i);
+            for (; at > 0 && IsAbove(items[at - 1], item, breakTie); at--) items[at] = items[at - 1];
+            items[at] = item;
+        }
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool IsAbove(Weighed a, Weighed b, Comparison<int>? breakTie) =>
+        a.Weight == b.Weight ? breakTie?.Invoke(a.Index, b.Index) > 0 : a.Weight > b.Weight;
 }

@@ -130,14 +130,22 @@ internal sealed class ItemScan
     /// <summary>Finds the same page among compact items. So a cursor stays right when the collection changes its form.</summary>
     private List<long> PageOfCompact(Collection items, ulong from, long left)
     {
+        bool isOnePage = items.Count <= OnePageElements;
         List<ulong> found = new((int)items.Items); // each a checksum and a rank
-        foreach (Item item in items.Read())
-            if (Crc32C.Compute(item.Key) is var checksum && checksum >= from) found.Add(((ulong)checksum << 32) | (uint)item.Rank);
+        for (uint rank = 0; rank < items.Items; rank++)
+        {
+            ulong checksum = isOnePage ? 0 : Crc32C.Compute(items.At(rank).Key);
+            if (checksum >= from) found.Add((checksum << 32) | rank);
+        }
 
-        if (items.Count > OnePageElements) found.Sort();
+        if (!isOnePage) found.Sort();
         int end = (int)Math.Min(left, found.Count);
         while (end < found.Count && found[end] >> 32 == found[end - 1] >> 32) end++;
         BeginReply(end < found.Count ? (uint)(found[end] >> 32) : 0);
-        return [.. found.Take(end).Select(static one => (long)(uint)one).Where(rank => patternAt == 0 || Matches(items.At(rank).Key))];
+        List<long> ranks = new(end);
+        for (int i = 0; i < end; i++)
+            if (patternAt == 0 || Matches(items.At((uint)found[i]).Key)) ranks.Add((uint)found[i]);
+
+        return ranks;
     }
 }

@@ -90,7 +90,7 @@ public sealed partial class Collection
     /// <summary>Gives an empty collection the compact items of another one.</summary>
     internal void CopyCompact(CompactItems source) => (Compact, Items) = (new CompactItems(source.Bytes), source.Count);
 
-    private Item CompactAt(long rank)
+    internal Item CompactAt(long rank)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Items, nameof(rank));
         var item = new Item(Compact!.NameAt((int)rank), Compact.ValueAt((int)rank), rank);

@@ -55,7 +55,13 @@ public ref struct ItemReader
             (rank, left) = (rank + step, left - 1);
             if (FreesReadData) keys.FreeReadData();
             if (version == table.Layout && (uint)(index + step) < (uint)leafCount) index += step;
-            else if (!TryEnterLeaf()) return true;
+            else if (collection.Compact is null) EnterLeaf();
+            else
+            {
+                compactItem = collection.CompactAt(rank);
+                return true;
+            }
+
             BlockRecord next = record = leaf[index];
             if (next.Flags == 0) keys.Spend(WorkOfItem + next.Length);
             else if (!MeetFlagged()) continue;
@@ -65,15 +71,9 @@ public ref struct ItemReader
         return false;
     }
 
-    /// <summary>Moves to the leaf of the present rank. Returns false after it has read a compact item instead.</summary>
-    private bool TryEnterLeaf()
+    /// <summary>Moves to the leaf of the present rank.</summary>
+    private void EnterLeaf()
     {
-        if (collection.Compact is not null)
-        {
-            compactItem = collection.At(rank);
-            return false;
-        }
-
         if (version == table.Layout)
         {
             cursor.Path.Set(0, cursor.Path.Leaf, index);
@@ -85,7 +85,6 @@ public ref struct ItemReader
         (leaf, leafCount, index) = (cursor.Path.Leaf.Records, cursor.Path.Leaf.Count, cursor.Path.IndexAt(0));
         version = table.Layout;
         compactItem = default;
-        return true;
     }
 
     /// <summary>Counts the work of a record with flags. Returns false if it has expired.</summary>

@@ -41,11 +41,14 @@ internal static class SetItems
     public static ReadOnlySpan<byte> WrittenOf(Item item) => item.IsCompact ? item.Key : item.Key[ItemName.ScatterBytes..];
 
     /// <summary>Adds a member. Returns true if it is new; if not, nothing has changed.</summary>
-    public static bool Add(Collection set, ReadOnlySpan<byte> member)
+    /// <param name="set">The set.</param>
+    /// <param name="member">The member.</param>
+    /// <param name="isMissing">True if the set surely lacks the member. That saves a search.</param>
+    public static bool Add(Collection set, ReadOnlySpan<byte> member, bool isMissing = false)
     {
         if (set.PreferCompact() is { } compact)
         {
-            if (set.FindCompact(member) >= 0) return false;
+            if (!isMissing && set.FindCompact(member) >= 0) return false;
             if (compact.HasSpaceFor(member, default)) return CountAdded(set, set.PutCompact(compact.Count, replaces: false, member));
 
             set.Expand();
@@ -63,12 +66,14 @@ internal static class SetItems
         MergeSort.Sort(keys, members.Count, i => Crc32C.Compute(members[i]));
 
     /// <summary>Adds members in the order of <see cref="Sort"/>, so that a large new set is filled leaf by leaf.</summary>
+    /// <remarks>The members must differ, unless they are too many for a compact set.</remarks>
     [SkipLocalsInit]
     public static void AddAll(Keyspace keys, Collection set, CopiedValues members, Weighed[] order)
     {
-        if (set.Exists || set.PreferCompact(members.Count) is not null)
+        bool isNew = !set.Exists;
+        if (!isNew || set.PreferCompact(members.Count) is not null)
         {
-            for (int i = 0; i < order.Length && !keys.IsRefused; i++) Add(set, members[order[i].Index]);
+            for (int i = 0; i < order.Length && !keys.IsRefused; i++) Add(set, members[order[i].Index], isMissing: isNew);
             return;
         }
 

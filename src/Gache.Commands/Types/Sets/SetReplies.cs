@@ -38,11 +38,18 @@ internal static class SetReplies
 
     private static Weighed[] Sort(CommandContext context, CopiedValues members)
     {
-        // The lowest bit of an integer does not fit into its weight, because all other members need a higher one.
-        return MergeSort.Sort(context.Stored, members.Count, WeightOf, BreakTie);
+        return MergeSort.Sort(context.Stored, members.Count, index => WeightOf(members[index]), BreakTie);
 
         long? NumberAt(int index) => Numbers.TryParse(members[index], out long number) ? number : null;
-        ulong WeightOf(int index) => NumberAt(index) is { } number ? (ulong)(number ^ long.MinValue) >> 1 : ulong.MaxValue;
         int BreakTie(int a, int b) => NumberAt(a)?.CompareTo(NumberAt(b).GetValueOrDefault()) ?? members.Compare(a, b);
+    }
+
+    /// <summary>Returns 63 bits of an integer, or of the first bytes of another member. The top bit puts the integers first.</summary>
+    private static ulong WeightOf(ReadOnlySpan<byte> member)
+    {
+        if (Numbers.TryParse(member, out long number)) return (ulong)(number ^ long.MinValue) >> 1;
+        ulong beginning = 0;
+        for (int i = 0; i < Math.Min(member.Length, sizeof(ulong)); i++) beginning |= (ulong)member[i] << (56 - (8 * i));
+        return (1UL << 63) | (beginning >> 1);
     }
 }
