@@ -44,9 +44,10 @@ internal static class MemberReplies
     /// <summary>Writes the members of a range, without the beginning of their array.</summary>
     public static void Write(CommandContext context, MemberRange range, bool isBackwards, MemberForm form)
     {
-        if (range.Count > 0 && !isBackwards && range.Set.Items.Compact is { } compact)
+        if (range.Count > 0 && range.Set.Items.Compact is { } compact)
         {
-            Write(context, compact.ReadPairs((int)range.First, stackalloc byte[DecimalText.MaxBytes]), range.Count, form);
+            int from = (int)(isBackwards ? range.First + range.Count : range.First);
+            Write(context, compact.ReadPairs(from, stackalloc byte[DecimalText.MaxBytes]), range.Count, isBackwards, form);
             return;
         }
 
@@ -65,16 +66,17 @@ internal static class MemberReplies
         else context.Reply.Null();
     }
 
-    private static void Write(CommandContext context, ListRun pairs, long count, MemberForm form)
+    private static void Write(CommandContext context, ListRun pairs, long count, bool isBackwards, MemberForm form)
     {
         context.Keys.Spend(count * (WorkOfCompactName + (form == MemberForm.Names ? 0 : WorkOfScore)));
         RespWriter reply = context.Reply;
         for (; count > 0; count--)
         {
             if (form == MemberForm.Pairs) reply.Array(2);
-            reply.Bulk(pairs.Next());
-            if (form == MemberForm.Names) pairs.Skip();
-            else reply.Real(Scores.Unpack(pairs.Next()));
+            double score = isBackwards ? Scores.Unpack(pairs.Previous()) : 0;
+            reply.Bulk(isBackwards ? pairs.Previous() : pairs.Next());
+            if (form != MemberForm.Names) reply.Real(isBackwards ? score : Scores.Unpack(pairs.Next()));
+            else if (!isBackwards) pairs.Skip();
         }
     }
 }

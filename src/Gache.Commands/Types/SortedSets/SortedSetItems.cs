@@ -260,9 +260,8 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     private static int CountCompactBelow(CompactItems compact, ulong ordered, scoped ReadOnlySpan<byte> name)
     {
         (int low, int high) = (0, compact.Count);
-        while (low < high)
+        for (int middle = high - 1; low < high; middle = (low + high) / 2) // dates and sorted results belong behind the last member
         {
-            int middle = (low + high) / 2;
             ulong other = Scores.ToOrdered(Scores.Unpack(compact.ValueAt(middle)));
             bool isBelow = other == ordered ? compact.NameAt(middle).SequenceCompareTo(name) < 0 : other < ordered;
             (low, high) = isBelow ? (middle + 1, high) : (low, middle);
