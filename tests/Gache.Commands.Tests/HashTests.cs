@@ -24,6 +24,20 @@ public sealed class HashTests
         Assert.Equal($"*{Most + 2} {string.Join(' ', Names(Most + 1).Skip(1))} f0 new", keys.Ask("HKEYS h"));
     }
 
+    [Theory]
+    [InlineData(3)]
+    [InlineData(4)]
+    [InlineData(32)]
+    public void A_field_that_a_command_names_twice_gets_its_last_value(int fields)
+    {
+        using var keys = new TestKeys();
+        string value = new('v', 130); // too long for the compact form
+        string Each(string format) => string.Join(' ', Enumerable.Range(0, fields).Select(i => format.Replace('#', (char)('A' + i))));
+        keys.Play($"HSET h old {value} => :1 | HSET h {Each("# first")} {Each("# last#")} => :{fields}");
+        keys.Play($"HMGET h {Each("#")} none {Each("#")} => *{(2 * fields) + 1} {Each("last#")} $-1 {Each("last#")}");
+        keys.Play($"HDEL h {Each("#")} {Each("#")} none => :{fields} | HKEYS h => *1 old");
+    }
+
     [Fact]
     public void The_largest_value_limits_each_field_and_not_the_hash()
     {

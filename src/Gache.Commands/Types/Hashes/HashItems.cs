@@ -132,7 +132,8 @@ internal static class HashItems
         if (hash.Compact is not null || (hash.Exists && hash.LiveCount == hash.Items && HashItem.NextNumberOf(hash) == (ulong)hash.Items))
         {
             long[] placed = context.Stored.NewArray<long>(hash.Items); // no number is unused, so each is the field's place
-            foreach (Item item in hash.Read()) placed[HashItem.NumberOf(hash, item)] = item.Rank;
+            if (hash.Compact is not null) for (int rank = 0; rank < placed.Length; rank++) placed[rank] = rank;
+            else foreach (Item item in hash.Read()) placed[HashItem.NumberOf(hash, item)] = item.Rank;
             return context.Keys.IsRefused ? [] : placed;
         }
 
@@ -145,11 +146,27 @@ internal static class HashItems
         return ranks;
     }
 
+    /// <summary>Stores the fields in the order of their keys. So a whole leaf takes one effect.</summary>
+    [SkipLocalsInit]
     private static void Expand(Collection hash)
     {
         CompactItems fields = hash.Expand();
         SetNextNumber(hash, (ulong)fields.Count);
-        for (int i = 0; i < fields.Count; i++) Put(hash, (ulong)i, fields.NameAt(i), fields.ValueAt(i));
+        Span<ulong> order = new ulong[fields.Count]; // each a checksum and a rank
+        for (int rank = 0; rank < order.Length; rank++) order[rank] = ((ulong)Crc32C.Compute(fields.NameAt(rank)) << 32) | (uint)rank;
+        order.Sort();
+
+        var items = new ItemWriter(hash);
+        Span<byte> key = stackalloc byte[ItemName.MaxScatteredBytes];
+        foreach (ulong one in order)
+        {
+            int rank = unchecked((int)one);
+            ReadOnlySpan<byte> field = fields.NameAt(rank);
+            items.Put(KeyOf(field, key), Encode(hash, (ulong)rank, field, fields.ValueAt(rank)).Written);
+        }
+
+        items.Flush();
+        hash.Count = hash.Items;
     }
 
     private static void AddByAge(Collection hash, Collection source)
@@ -166,11 +183,16 @@ internal static class HashItems
 
     private static void Put(Collection hash, ReadOnlySpan<byte> key, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
     {
-        ByteWriter item = draft ??= new ByteWriter();
-        item.Clear();
-        HashItem.Write(item, hash, number, field, value);
+        ByteWriter item = Encode(hash, number, field, value);
         if (hash.Put(key, item.Written)) hash.Count++;
         item.ClearAndTrim(KeptBytes);
+    }
+
+    private static ByteWriter Encode(Collection hash, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
+    {
+        (draft ??= new ByteWriter()).Clear();
+        HashItem.Write(draft, hash, number, field, value);
+        return draft;
     }
 
     private static Span<byte> KeyOf(ReadOnlySpan<byte> field, Span<byte> buffer) => buffer[..ItemName.WriteScattered(field, buffer)];

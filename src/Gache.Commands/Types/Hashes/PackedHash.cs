@@ -1,4 +1,4 @@
-using Gache.Commands.Scratch;
+using System.Numerics;
 using Gache.Primitives;
 using Gache.Store;
 
@@ -96,13 +96,12 @@ internal static class PackedHash
     /// <remarks>A few fields are compared. More get an index, or a large command would take quadratic time with a large hash.</remarks>
     private ref struct NamedFields
     {
-        private const int MaxCompared = 16;
+        private const int MaxCompared = 6;
         private const int WorkOfLookUp = 48;
 
         private readonly RespArgs args;
         private readonly int step;
-        private readonly DistinctValues? names;
-        private readonly int[] places = [];
+        private readonly int[]? places; // a hash table of the arguments' indexes, at most half full; 0 is a free cell
         private readonly bool[]? areTaken;
         private ulong takenBits; // for a few fields
 
@@ -112,15 +111,18 @@ internal static class PackedHash
             int count = (args.Count - 2) / step;
             if (count > 1) context.Keys.Spend((long)(items + (8 * count)) * WorkOfLookUp);
             if (count <= MaxCompared) return;
-            (names, places, areTaken) = (new DistinctValues(context.Stored), new int[count], new bool[args.Count]);
-            for (int i = args.Count - step; i >= 2 && !context.Keys.IsRefused; i -= step)
-                if (names.Add(args.Span(i))) places[names.Values.Count - 1] = i;
+            (places, areTaken) = (new int[2 * BitOperations.RoundUpToPowerOf2((uint)count)], new bool[args.Count]);
+            for (int i = 2; i < args.Count && !context.Keys.IsRefused; i += step)
+            {
+                context.Keys.Spend(WorkOfLookUp + args.LengthOf(i));
+                CellOf(args.Span(i), places) = i;
+            }
         }
 
         /// <summary>Returns the index of the last argument that names a field; -1 if none does.</summary>
         public readonly int LastOf(ReadOnlySpan<byte> field)
         {
-            if (names is not null) return names.TryFind(field, out int index) ? places[index] : -1;
+            if (places is not null) return CellOf(field, places) is > 0 and int place ? place : -1;
             for (int i = args.Count - step; i >= 2; i -= step)
                 if (args.Span(i).SequenceEqual(field)) return i;
 
@@ -135,6 +137,16 @@ internal static class PackedHash
             if (areTaken is null) takenBits |= 1ul << at;
             else areTaken[at] = true;
             return true;
+        }
+
+        /// <summary>Returns the cell that has a field, or else the free one that it would get.</summary>
+        private readonly ref int CellOf(scoped ReadOnlySpan<byte> field, int[] cells)
+        {
+            for (int at = ByteKeys.Instance.GetHashCode(field); ; at++)
+            {
+                ref int cell = ref cells[at & (cells.Length - 1)];
+                if (cell == 0 || args.Span(cell).SequenceEqual(field)) return ref cell;
+            }
         }
     }
 }
