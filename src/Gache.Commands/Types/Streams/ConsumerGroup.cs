@@ -34,11 +34,15 @@ internal sealed class ConsumerGroup
     private const int BatchEntries = 512;
 
     private readonly Collection items;
-    private readonly GroupKey key;
+    private readonly byte[] key;
+    private readonly GroupKey content; // the beginning of all other keys
     private readonly ulong number;
 
-    private ConsumerGroup(StoredStream stream, in GroupKey key, ulong number) =>
+    private ConsumerGroup(StoredStream stream, byte[] key, ulong number)
+    {
         (Stream, items, this.key, this.number) = (stream, stream.Items, key, number);
+        content = default(GroupKey).Tag(ContentTag).Number(number);
+    }
 
     /// <summary>The group's stream.</summary>
     public StoredStream Stream { get; }
@@ -67,18 +71,18 @@ internal sealed class ConsumerGroup
         Ranks.Between(stream.Items, default(GroupKey).Tag(GroupsTag), default(GroupKey).Tag(GroupsTag + 1));
 
     /// <summary>Opens the group of an item that <see cref="AllOf"/> names.</summary>
-    public static ConsumerGroup Of(StoredStream stream, Item item) => Parse(stream, default(GroupKey).With(item.Key), item.Value);
+    public static ConsumerGroup Of(StoredStream stream, Item item) => Parse(stream, item.Key.ToArray(), item.Value);
 
     /// <summary>Opens a group. Returns null if it is missing.</summary>
     public static ConsumerGroup? Find(StoredStream stream, ReadOnlySpan<byte> name) =>
-        Find(stream, KeyOf(stream, default(GroupKey).Tag(GroupsTag), name));
+        FindByKey(stream, KeyOf(stream, default(GroupKey).Tag(GroupsTag), name));
 
     /// <summary>Returns the group with a key from <see cref="KeyOf(ReadOnlySpan{byte})"/>, or null.</summary>
-    public static ConsumerGroup? Find(StoredStream stream, GroupKey key) =>
-        stream.Items.TryGet(key.Bytes, out ReadOnlySpan<byte> value) ? Parse(stream, key, value) : null;
+    public static ConsumerGroup? FindByKey(StoredStream stream, byte[] key) =>
+        stream.Items.TryGet(key, out ReadOnlySpan<byte> value) ? Parse(stream, key, value) : null;
 
     /// <summary>Returns the key that a group with this name has in every stream. The caller accounts for the work.</summary>
-    public static GroupKey KeyOf(ReadOnlySpan<byte> name) => default(GroupKey).Tag(GroupsTag).Name(name);
+    public static byte[] KeyOf(ReadOnlySpan<byte> name) => default(GroupKey).Tag(GroupsTag).Name(name);
 
     /// <summary>Adds a group that is missing, and the stream if that is missing, too.</summary>
     public static void Create(StoredStream stream, ReadOnlySpan<byte> name, UInt128 lastId, long entriesRead)
@@ -122,7 +126,7 @@ internal sealed class ConsumerGroup
     public void Destroy()
     {
         Remove(Ranks.Between(items, Part(NamesTag), Part(OldestTag + 1)));
-        items.Remove(key.Bytes);
+        items.Remove(key);
     }
 
     /// <summary>Returns the name of a consumer.</summary>
@@ -142,7 +146,7 @@ internal sealed class ConsumerGroup
 
     /// <summary>Returns a consumer; null if it is missing.</summary>
     public Consumer? FindConsumer(ReadOnlySpan<byte> name) =>
-        items.TryGet(ConsumerKey(name).Bytes, out ReadOnlySpan<byte> value) ? Consumer.Parse(value) : null;
+        items.TryGet(ConsumerKey(name), out ReadOnlySpan<byte> value) ? Consumer.Parse(value) : null;
 
     /// <summary>Returns a consumer, and adds it if it is missing.</summary>
     public Consumer Join(ReadOnlySpan<byte> name)
@@ -182,7 +186,7 @@ internal sealed class ConsumerGroup
         }
 
         items.Remove(Part(NamesTag).Number(consumer.Number).Bytes);
-        items.Remove(ConsumerKey(name).Bytes);
+        items.Remove(ConsumerKey(name));
         Stream.Notify("xgroup-delconsumer"u8);
         return count;
     }
@@ -217,7 +221,7 @@ internal sealed class ConsumerGroup
     /// <summary>Stores a pending entry in the place of the old one, if there was one.</summary>
     public void PutPending(PendingEntry entry, PendingEntry? old)
     {
-        Put(Part(PendingTag).Id(entry.Id), [entry.Owner, (ulong)entry.DeliveredAt, (ulong)entry.Deliveries]);
+        Put(Part(PendingTag).Id(entry.Id).Bytes, [entry.Owner, (ulong)entry.DeliveredAt, (ulong)entry.Deliveries]);
         if (old is { } before) Unlist(before);
         if (IsOld(entry)) items.Put(OldestKey(entry).Bytes, []);
         if (old?.Owner == entry.Owner) return;
@@ -233,7 +237,7 @@ internal sealed class ConsumerGroup
         Unlist(entry);
     }
 
-    private static ConsumerGroup Parse(StoredStream stream, in GroupKey key, ReadOnlySpan<byte> value)
+    private static ConsumerGroup Parse(StoredStream stream, byte[] key, ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(value);
         var group = new ConsumerGroup(stream, key, reader.ReadVarUInt64());
@@ -245,7 +249,7 @@ internal sealed class ConsumerGroup
         return group;
     }
 
-    private static GroupKey KeyOf(StoredStream stream, in GroupKey range, ReadOnlySpan<byte> name)
+    private static byte[] KeyOf(StoredStream stream, in GroupKey range, ReadOnlySpan<byte> name)
     {
         stream.Keys.Spend((long)name.Length * WorkOfNameByte);
         return range.Name(name);
@@ -258,9 +262,9 @@ internal sealed class ConsumerGroup
         return state.LastNumber + 1;
     }
 
-    private GroupKey Part(byte tag) => default(GroupKey).Tag(ContentTag).Number(number).Tag(tag);
+    private GroupKey Part(byte tag) => content.Tag(tag);
 
-    private GroupKey ConsumerKey(ReadOnlySpan<byte> name) => KeyOf(Stream, Part(ConsumersTag), name);
+    private byte[] ConsumerKey(ReadOnlySpan<byte> name) => KeyOf(Stream, Part(ConsumersTag), name);
 
     private GroupKey OwnedKey(PendingEntry entry) => Part(OwnedTag).Number(entry.Owner).Id(entry.Id);
 
@@ -268,11 +272,11 @@ internal sealed class ConsumerGroup
 
     private bool IsOld(PendingEntry entry) => Horizon is { } horizon && !entry.Order.IsAfter(horizon);
 
-    private void Put(in GroupKey at, ReadOnlySpan<ulong> numbers)
+    private void Put(ReadOnlySpan<byte> at, ReadOnlySpan<ulong> numbers)
     {
         ByteWriter value = CommandContext.BeginValue();
         foreach (ulong one in numbers) value.WriteVarUInt64(one);
-        items.Put(at.Bytes, value.Written);
+        items.Put(at, value.Written);
     }
 
     private void Remove(Ranks ranks)

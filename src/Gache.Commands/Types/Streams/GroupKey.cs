@@ -5,7 +5,8 @@ using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Streams;
 
-/// <summary>Builds the key of an item of a <see cref="ConsumerGroup"/>, or the beginning of such keys, without an allocation.</summary>
+/// <summary>Builds the key of an item of a <see cref="ConsumerGroup"/>, or the beginning of such keys.</summary>
+/// <remarks>Each step copies the struct. So it has no space for a name, and a key with a name is an array.</remarks>
 internal struct GroupKey
 {
     private Buffer buffer;
@@ -16,7 +17,12 @@ internal struct GroupKey
     public readonly ReadOnlySpan<byte> Bytes => buffer[..length];
 
     /// <summary>Returns the key with one more byte.</summary>
-    public readonly GroupKey Tag(byte tag) => With([tag]);
+    public readonly GroupKey Tag(byte tag)
+    {
+        GroupKey longer = this;
+        longer.buffer[longer.length++] = tag;
+        return longer;
+    }
 
     /// <summary>Returns the key with the number of a group or a consumer: its length, then its bytes without leading zeros.</summary>
     public readonly GroupKey Number(ulong number)
@@ -44,15 +50,15 @@ internal struct GroupKey
     }
 
     /// <summary>Returns the key with a name of any length.</summary>
-    public readonly GroupKey Name(ReadOnlySpan<byte> name)
+    public readonly byte[] Name(ReadOnlySpan<byte> name)
     {
-        GroupKey longer = this;
-        longer.length += ItemName.Write(name, longer.buffer[length..]);
-        return longer;
+        byte[] key = new byte[length + Math.Min(name.Length, ItemName.MaxBytes)];
+        Bytes.CopyTo(key);
+        ItemName.Write(name, key.AsSpan(length));
+        return key;
     }
 
-    /// <summary>Returns the key with more bytes.</summary>
-    public readonly GroupKey With(ReadOnlySpan<byte> part)
+    private readonly GroupKey With(ReadOnlySpan<byte> part)
     {
         GroupKey longer = this;
         part.CopyTo(longer.buffer[length..]);
@@ -60,7 +66,8 @@ internal struct GroupKey
         return longer;
     }
 
-    [InlineArray(3 + sizeof(ulong) + ItemName.MaxBytes)]
+    /// <summary>Holds the longest key: two numbers, an id and three tags.</summary>
+    [InlineArray((2 * (1 + sizeof(ulong))) + StreamIds.Bytes + 3)]
     private struct Buffer
     {
         private byte first;

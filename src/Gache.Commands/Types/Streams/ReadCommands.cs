@@ -101,15 +101,15 @@ internal static class ReadCommands
     private static AwaitedItems EntriesOfGroup(RespArgs args, KeyIndexes keys)
     {
         var options = new ReadOptions(args);
-        GroupKey name = ConsumerGroup.KeyOf(args.Span(options.GroupAt)); // short, however long the name is
-        byte[] question = [(byte)ValueKind.Stream, 1, .. name.Bytes];
+        byte[] name = ConsumerGroup.KeyOf(args.Span(options.GroupAt)); // short, however long the name is
+        byte[] question = [(byte)ValueKind.Stream, 1, .. name];
         return new([.. Enumerable.Range(keys.First, keys.Count)], Available, _ => question);
 
         long Available(CommandContext context, int keyIndex)
         {
             if (context.Keys.Open(args[keyIndex], ValueKind.Stream) is not { } items) return long.MaxValue;
             var stream = new StoredStream(items, context.Keys);
-            if (ConsumerGroup.Find(stream, name) is not { } group) return long.MaxValue;
+            if (ConsumerGroup.FindByKey(stream, name) is not { } group) return long.MaxValue;
             long unread = stream.Length - stream.CountThrough(group.LastId);
             return unread == 0 ? 0 : 1 + ((unread - 1) / options.Most);
         }
