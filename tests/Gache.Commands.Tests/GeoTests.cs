@@ -1,3 +1,5 @@
+using System.Globalization;
+using Gache.Commands.Types.Geo;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -17,6 +19,22 @@ public sealed class GeoTests
     {
         using var keys = new TestKeys();
         keys.Play($"GEOADD g 13.405 52.52 berlin 2.3522 48.8566 paris 16.37 48.21 vienna 179.9 -17 east -179.9 -17 west => :5 | {story}");
+    }
+
+    [Fact]
+    public void A_position_has_its_exact_digits_for_any_score()
+    {
+        using var keys = new TestKeys();
+        var random = new Random(1);
+        long[] edges = [0, -1, (1L << 52) - 1, 3L << 50, (1L << 50) - 1, 1L << 62]; // the fourth and fifth are next to the map's middle
+        foreach (long score in edges.Concat(Enumerable.Range(0, 500).Select(_ => random.NextInt64(1L << 52))))
+        {
+            keys.Ask($"ZADD g {score} m");
+            var point = GeoPoint.Of(score);
+            Assert.Equal($"*1 *2 {Exact(point.Longitude)} {Exact(point.Latitude)}", keys.Ask("GEOPOS g m"));
+        }
+
+        static string Exact(double degrees) => degrees.ToString("F17", CultureInfo.InvariantCulture).TrimEnd('0').TrimEnd('.');
     }
 
     /// <summary>The client's node checks the rights for these keys only (P13).</summary>

@@ -10,15 +10,7 @@ internal readonly record struct GeoCell(uint Column, uint Row, int Depth)
     public const int MaxDepth = 26;
 
     /// <summary>The least score in the cell.</summary>
-    public ulong FirstScore
-    {
-        get
-        {
-            ulong bits = 0;
-            for (int bit = Depth; bit >= 0; bit--) bits = (bits << 2) | (((Column >> bit) & 1) << 1) | ((Row >> bit) & 1);
-            return bits * ScoreCount;
-        }
-    }
+    public ulong FirstScore => ((Spread(Column) << 1) | Spread(Row)) * ScoreCount;
 
     /// <summary>The number of scores in the cell.</summary>
     public ulong ScoreCount => 1UL << (2 * (MaxDepth - Depth));
@@ -37,19 +29,33 @@ internal readonly record struct GeoCell(uint Column, uint Row, int Depth)
     /// <summary>Returns the cell of a member. <c>ZADD</c> may have given it any score.</summary>
     public static GeoCell OfScore(double score)
     {
-        (uint column, uint row) = (0, 0);
         ulong bits = score < 0 ? (ulong)(long)score : (ulong)score;
-        for (int bit = 0; bits != 0; bit++, bits >>= 2)
-        {
-            row |= (uint)(bits & 1) << bit;
-            column |= (uint)((bits >> 1) & 1) << bit;
-        }
-
-        return new GeoCell(column, row, MaxDepth);
+        return new GeoCell(Gather(bits >> 1), Gather(bits), MaxDepth);
     }
 
     /// <summary>Returns a neighbour. Beyond an edge the map continues at the opposite one.</summary>
     public GeoCell Moved(int east, int north) => new(Step(Column, east), Step(Row, north), Depth);
+
+    /// <summary>Moves each bit to twice its position.</summary>
+    private static ulong Spread(ulong bits)
+    {
+        bits = (bits | (bits << 16)) & 0x0000_FFFF_0000_FFFF;
+        bits = (bits | (bits << 8)) & 0x00FF_00FF_00FF_00FF;
+        bits = (bits | (bits << 4)) & 0x0F0F_0F0F_0F0F_0F0F;
+        bits = (bits | (bits << 2)) & 0x3333_3333_3333_3333;
+        return (bits | (bits << 1)) & 0x5555_5555_5555_5555;
+    }
+
+    /// <summary>Moves each bit at an even position to half of it, and drops the others.</summary>
+    private static uint Gather(ulong bits)
+    {
+        bits &= 0x5555_5555_5555_5555;
+        bits = (bits | (bits >> 1)) & 0x3333_3333_3333_3333;
+        bits = (bits | (bits >> 2)) & 0x0F0F_0F0F_0F0F_0F0F;
+        bits = (bits | (bits >> 4)) & 0x00FF_00FF_00FF_00FF;
+        bits = (bits | (bits >> 8)) & 0x0000_FFFF_0000_FFFF;
+        return (uint)(bits | (bits >> 16));
+    }
 
     private uint Step(uint index, int by) => by == 0 ? index : (uint)((index + by) & ((1 << Depth) - 1));
 

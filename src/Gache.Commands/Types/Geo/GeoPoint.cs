@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Unicode;
 using Gache.Commands.Types.SortedSets;
 
 namespace Gache.Commands.Types.Geo;
@@ -59,11 +60,21 @@ internal readonly record struct GeoPoint(double Longitude, double Latitude)
     {
         context.Keys.Spend(4 * Work);
         context.Reply.Array(2);
+        Write(context.Reply, Longitude);
+        Write(context.Reply, Latitude);
+    }
+
+    /// <summary>Rounds exactly, as the format F17 does. That one computes with numbers of any size, and takes ten times as long.</summary>
+    private static void Write(RespWriter reply, double degrees)
+    {
+        const ulong Scale = 100_000_000_000_000_000, LeadingBit = 1UL << 52;
+        ulong bits = BitConverter.DoubleToUInt64Bits(Math.Abs(degrees));
+        int point = Math.Min(127, 1_075 - (int)(bits >> 52)); // the bits behind the binary point
+        UInt128 halves = Math.BigMul((bits & (LeadingBit - 1)) | LeadingBit, Scale) >> (point - 1);
+        (ulong whole, ulong decimals) = Math.DivRem((ulong)((halves + 1) >> 1), Scale);
+
         Span<byte> text = stackalloc byte[Numbers.MaxRealBytes];
-        foreach (double degrees in (ReadOnlySpan<double>)[Longitude, Latitude])
-        {
-            degrees.TryFormat(text, out int length, "F17", CultureInfo.InvariantCulture);
-            context.Reply.Real(text[..length].TrimEnd((byte)'0').TrimEnd((byte)'.'));
-        }
+        Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"{(degrees < 0 ? "-" : "")}{whole}.{decimals:D17}", out int length);
+        reply.Real(text[..length].TrimEnd((byte)'0').TrimEnd((byte)'.'));
     }
 }
