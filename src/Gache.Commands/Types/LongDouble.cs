@@ -55,10 +55,12 @@ internal readonly record struct LongDouble(BigInteger Mantissa, int Exponent)
         if (digits.Length == 0 || !digits.All(isHex ? char.IsAsciiHexDigit : char.IsAsciiDigit)) return null;
 
         NumberStyles style = isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None;
-        BigInteger whole = sign * BigInteger.Parse("0" + digits, style, CultureInfo.InvariantCulture);
+        BigInteger whole = ulong.TryParse(digits, style, CultureInfo.InvariantCulture, out ulong few)
+            ? few
+            : BigInteger.Parse("0" + digits, style, CultureInfo.InvariantCulture);
         if (whole.IsZero) return default(LongDouble);
         LongDouble number = isHex ? Round(whole, exponent) : FromDecimal(whole, exponent);
-        return number.IsInfinite || number.Mantissa.IsZero ? null : number;
+        return number.IsInfinite || number.Mantissa.IsZero ? null : sign < 0 ? number.Negate() : number;
     }
 
     /// <summary>Returns the sum. It is infinite if one of the numbers is.</summary>
@@ -105,31 +107,33 @@ internal readonly record struct LongDouble(BigInteger Mantissa, int Exponent)
         return true;
     }
 
-    /// <summary>Returns the number that is nearest to a whole number times a power of ten.</summary>
+    /// <summary>Returns the number that is nearest to a positive whole number times a power of ten.</summary>
     private static LongDouble FromDecimal(BigInteger whole, int exponent)
     {
         var power = BigInteger.Pow(5, Math.Abs(exponent));
         if (exponent >= 0) return Round(whole * power, exponent);
 
-        // The quotient gets more bits than are kept. One further bit tells of a remainder, so that rounding sees no false tie.
+        // The quotient gets more bits than are kept. Its lowest one tells of a remainder, so that rounding sees no false tie.
         int shift = (int)power.GetBitLength() + Precision + 2;
         (BigInteger quotient, BigInteger remainder) = BigInteger.DivRem(whole << shift, power);
-        return Round((quotient << 1) + remainder.Sign, exponent - shift - 1);
+        return Round(quotient.IsEven && !remainder.IsZero ? quotient + 1 : quotient, exponent - shift);
     }
 
     private static LongDouble Round(BigInteger mantissa, int exponent)
     {
         var size = BigInteger.Abs(mantissa);
         int dropped = Math.Max((int)size.GetBitLength() - Precision, MinExponent - exponent);
-        return size.IsZero ? default : new LongDouble(mantissa.Sign * DropBits(size, dropped), exponent + dropped);
+        if (size.IsZero) return default;
+        BigInteger kept = DropBits(size, dropped);
+        return new LongDouble(mantissa.Sign < 0 ? -kept : kept, exponent + dropped);
     }
 
     /// <summary>Divides by a power of two, which may be negative. A tie is rounded to the even number.</summary>
     private static BigInteger DropBits(BigInteger size, int bits)
     {
         if (bits <= 0) return size << -bits;
-        BigInteger kept = size >> bits;
-        int side = (size - (kept << bits)).CompareTo(BigInteger.One << (bits - 1));
-        return side > 0 || (side == 0 && !kept.IsEven) ? kept + 1 : kept;
+        BigInteger halves = size >> (bits - 1), kept = halves >> 1;
+        bool roundsUp = !halves.IsEven && (!kept.IsEven || BigInteger.TrailingZeroCount(size) < bits - 1);
+        return roundsUp ? kept + 1 : kept;
     }
 }
