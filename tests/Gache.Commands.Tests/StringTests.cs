@@ -199,5 +199,29 @@ public sealed class StringTests : IDisposable
         Assert.Equal(":7999", keys.Ask("LCS a long LEN"));
     }
 
+    [Fact]
+    public void BITCOUNT_counts_each_range_of_bits()
+    {
+        const string Text = "a~b}c|d{e_f^g]h[i?j";
+        keys.Ask("SET", "k", Text);
+        for (int first = 0; first < 8 * Text.Length; first += 3)
+        {
+            for (int last = first, count = 0; last < 8 * Text.Length; last++)
+                Assert.Equal($":{count += (Text[last / 8] >> (7 - (last % 8))) & 1}", keys.Ask($"BITCOUNT k {first} {last} BIT"));
+        }
+    }
+
+    [Theory]
+    [InlineData("OR t sparse none", 2)]
+    [InlineData("OR t none sparse", 2)]
+    [InlineData("XOR t short sparse", 5)]
+    [InlineData("ONE t short sparse", 5)]
+    [InlineData("DIFF t short sparse", 3)]
+    public void BITOP_keeps_no_bytes_of_an_earlier_result(string arguments, int bits)
+    {
+        keys.Play("SETBIT sparse 9000 1 => :0 | SETBIT sparse 799999 1 => :0 | SET short a => +OK | BITOP NOT ones sparse => :100000");
+        keys.Play($"BITOP {arguments} => :100000 | BITCOUNT t => :{bits}");
+    }
+
     public void Dispose() => keys.Dispose();
 }

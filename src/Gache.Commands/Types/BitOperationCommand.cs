@@ -46,7 +46,7 @@ internal static class BitOperationCommand
             length = Math.Max(length, source.Length);
         }
 
-        if (!StringDraft.TryBegin(context, default, length, out StringDraft draft)) return;
+        if (!StringDraft.TryBeginUndefined(context, length, out StringDraft draft)) return;
         if (operation!.Fold is { } how) Fold(context, args, draft.Bytes, how, operation.ThenWithFirst);
         else KeepSingleBits(context, args, draft.Bytes);
 
@@ -68,11 +68,7 @@ internal static class BitOperationCommand
     {
         int from = thenWithFirst is null ? FirstSourceAt : FirstSourceAt + 1;
         for (int i = from; i < args.Count && StoredString.TryFind(context, args[i], out StoredString source); i++)
-        {
-            if (i == from)
-                foreach (StringPiece piece in source.Pieces(0, source.Length)) piece.Bytes.CopyTo(result[piece.Start..]);
-            else result = CombineWith(context, result, source, how);
-        }
+            result = CombineWith(context, result, source, i == from ? BitOperator.Copy : how);
 
         if (how == BitOperator.Not) Bits.Combine(result, result, how);
         if (thenWithFirst is { } last && StoredString.TryFind(context, args[FirstSourceAt], out StoredString first))
@@ -84,6 +80,7 @@ internal static class BitOperationCommand
     {
         byte[] seen = context.Stored.NewArray<byte>(result.Length);
         if (context.Keys.IsRefused) return;
+        result.Clear();
         for (int i = FirstSourceAt; i < args.Count && StoredString.TryFind(context, args[i], out StoredString source); i++)
         {
             foreach (StringPiece piece in source.Pieces(0, source.Length))
@@ -103,10 +100,11 @@ internal static class BitOperationCommand
     /// <summary>Combines a result with a further source. Returns the part of the result that later sources can still change.</summary>
     private static Span<byte> CombineWith(CommandContext context, Span<byte> result, scoped StoredString source, BitOperator how)
     {
+        bool clearsGaps = how is BitOperator.And or BitOperator.Copy; // missing bytes count as zeros
         int end = 0;
         foreach (StringPiece piece in source.Pieces(0, Math.Min(source.Length, result.Length)))
         {
-            if (how == BitOperator.And) // missing bytes count as zeros
+            if (clearsGaps)
             {
                 context.Keys.Spend(piece.Start - end);
                 result[end..piece.Start].Clear();
@@ -116,9 +114,8 @@ internal static class BitOperationCommand
             end = piece.End;
         }
 
-        if (how != BitOperator.And) return result;
-        result[end..].Clear();
-        return result[..end];
+        if (clearsGaps) result[end..].Clear();
+        return how == BitOperator.And ? result[..end] : result;
     }
 
     /// <summary>One way to combine the sources.</summary>

@@ -47,10 +47,12 @@ internal static class Bits
     /// <summary>Counts the bits that are 1, from a start up to, but without, an end.</summary>
     public static int Count(ReadOnlySpan<byte> bytes, int start, int end)
     {
-        int count = 0;
-        while (start < end && start % 64 != 0) count += (int)Get(bytes, start++);
-        while (start < end && end % 64 != 0) count += (int)Get(bytes, --end);
-        foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(bytes[(start / 8)..(end / 8)])) count += BitOperations.PopCount(word);
+        if (start >= end) return 0;
+        bytes = bytes[(start / 8)..((end + 7) / 8)];
+        int count = -BitOperations.PopCount((uint)bytes[0] >> (8 - (start % 8))); // the bits of both edges that are outside
+        count -= BitOperations.PopCount(bytes[^1] & ((1u << (-end & 7)) - 1));
+        foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(bytes)) count += BitOperations.PopCount(word);
+        foreach (byte rest in bytes[^(bytes.Length % sizeof(ulong))..]) count += BitOperations.PopCount(rest);
         return count;
     }
 
@@ -75,6 +77,7 @@ internal static class Bits
     /// <summary>Combines a string with another one of the same length.</summary>
     public static void Combine(Span<byte> target, ReadOnlySpan<byte> source, BitOperator how)
     {
+        if (how == BitOperator.Copy) source.CopyTo(target);
         if (how is BitOperator.Or or BitOperator.AndNot) TensorPrimitives.BitwiseOr(target, source, target);
         if (how is BitOperator.Xor or BitOperator.AndNot) TensorPrimitives.Xor(target, source, target); // (a | b) ^ b is a & ~b
         if (how == BitOperator.And) TensorPrimitives.BitwiseAnd(target, source, target);
@@ -98,6 +101,9 @@ internal enum BitOperator
 
     /// <summary>Gives 1 if only the first is 1.</summary>
     AndNot,
+
+    /// <summary>Gives the second bit.</summary>
+    Copy,
 
     /// <summary>Gives the opposite of the second bit.</summary>
     Not,

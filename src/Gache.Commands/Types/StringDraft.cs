@@ -20,14 +20,20 @@ internal readonly ref struct StringDraft
     /// <summary>Copies a value, and adds zeros up to a length. If that is too large, writes the error and returns false.</summary>
     public static bool TryBegin(CommandContext context, ReadOnlySpan<byte> value, long leastBytes, out StringDraft draft)
     {
+        if (!TryBeginUndefined(context, Math.Max(value.Length, leastBytes), out draft)) return false;
+        value.CopyTo(draft.Bytes);
+        draft.Bytes[value.Length..].Clear();
+        return true;
+    }
+
+    /// <summary>Does the same for a caller that sets every byte.</summary>
+    public static bool TryBeginUndefined(CommandContext context, long length, out StringDraft draft)
+    {
         draft = default;
-        long length = Math.Max(value.Length, leastBytes);
         if (!context.FitsString(length)) return false;
         context.Keys.Spend(length);
         if (length > StoreLimits.HugeValueBytes && !context.Stored.MayAllocate(length)) return false;
         draft = new StringDraft(context, context.BeginString((int)length));
-        value.CopyTo(draft.Bytes);
-        draft.Bytes[value.Length..].Clear();
         return true;
     }
 
