@@ -101,15 +101,9 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     }
 
     /// <inheritdoc/>
-    public void Prepare(SocketEvents events)
-    {
-        if ((events & (SocketEvents.Readable | SocketEvents.Ended)) != 0) input.Receive(mayEnd: (events & SocketEvents.Ended) != 0);
-    }
-
-    /// <inheritdoc/>
     public void Handle(SocketEvents events)
     {
-        if ((events & (SocketEvents.Readable | SocketEvents.Ended)) != 0) input.Continue();
+        if ((events & (SocketEvents.Readable | SocketEvents.Ended)) != 0) input.Receive(mayEnd: (events & SocketEvents.Ended) != 0);
         if ((events & (SocketEvents.Writable | SocketEvents.Ended)) != 0) output.Continue();
     }
 

@@ -46,22 +46,20 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
 
     private Exception? Failure => fault ?? (bytes.Unexamined > 0 || isCancelled ? null : reset);
 
-    /// <summary>Receives the bytes that have arrived. <see cref="Continue"/> must follow. Any thread may call both.</summary>
+    /// <summary>Receives the bytes that have arrived, and continues a read that waits. Any thread may call it.</summary>
     /// <param name="mayEnd">True if the system has reported an error, or the end of the client's bytes.</param>
     public void Receive(bool mayEnd)
     {
-        lock (gate)
+        gate.Enter();
+        try
         {
             isEndComing |= mayEnd;
             Fill();
         }
-    }
-
-    /// <summary>Continues a read that waits, if its result has come.</summary>
-    public void Continue()
-    {
-        gate.Enter();
-        ExitAndContinue();
+        finally
+        {
+            ExitAndContinue();
+        }
     }
 
     /// <summary>Lets all reads fail, also those of bytes that have arrived.</summary>
@@ -88,7 +86,7 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
         }
 
         cancellation = cancellationToken.UnsafeRegister(static (input, token) => ((SocketInput)input!).Abandon(token), this);
-        if (mustYield) ThreadPool.UnsafeQueueUserWorkItem(static input => input.Refill(), this, preferLocal: false);
+        if (mustYield) ThreadPool.UnsafeQueueUserWorkItem(static input => input.Receive(mayEnd: false), this, preferLocal: false);
         return new ValueTask<ReadResult>(this, wait.Version);
     }
 
@@ -117,7 +115,7 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
             refills++;
         }
 
-        Refill();
+        Receive(mayEnd: false);
     }
 
     /// <inheritdoc/>
@@ -152,12 +150,6 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
     void IValueTaskSource<ReadResult>.OnCompleted(
         Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         wait.OnCompleted(continuation, state, token, flags & ~ValueTaskSourceOnCompletedFlags.UseSchedulingContext);
-
-    private void Refill()
-    {
-        Receive(mayEnd: false);
-        Continue();
-    }
 
     /// <summary>A receive that does not fill its buffer has taken all bytes. So a request costs one receive.</summary>
     private void Fill()
