@@ -26,13 +26,22 @@ internal readonly unsafe struct AbbreviatedKeys
 
     private uint this[int child] => Unsafe.ReadUnaligned<uint>(places + ((nint)child * sizeof(uint)));
 
-    /// <summary>Returns the child that a key most likely belongs to. It reads no separator.</summary>
+    /// <summary>Returns the child that a key belongs to.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int Guess(ReadOnlySpan<byte> key) => LastBelow(Abbreviate(key, PrefixBytes) + 1L);
+    public int Find(ReadOnlySpan<byte> key) => Correct(LastBelow(Abbreviate(key, PrefixBytes) + 1L), key);
 
-    /// <summary>Returns the child that a key belongs to, given its <see cref="Guess"/>.</summary>
+    /// <summary>Returns the child that a key belongs to, if it has the separators' prefix. It seldom reads a separator.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int Correct(int guess, ReadOnlySpan<byte> key)
+    public int Guess(ReadOnlySpan<byte> key)
+    {
+        uint wanted = Abbreviate(key, PrefixBytes);
+        int child = LastBelow(wanted + 1L);
+        return this[child] == wanted ? Correct(child, key) : child;
+    }
+
+    /// <summary>Returns the child that a key belongs to, given the last one whose four bytes are not above those of the key.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int Correct(int guess, ReadOnlySpan<byte> key)
     {
         if (inner.Count == 1) return 0;
         ReadOnlySpan<byte> separator = inner[Math.Max(guess, 1)].Key;

@@ -14,11 +14,7 @@ internal static class BlockSearch
     public static int LowerBound(Block leaf, ReadOnlySpan<byte> key) => FirstAfter(leaf, 0, leaf.Count, key, isEqualBefore: false);
 
     /// <summary>Returns the child of an inner block that <paramref name="key"/> belongs to. The first child takes all keys before the second separator.</summary>
-    public static int ChildFor(Block inner, ReadOnlySpan<byte> key)
-    {
-        var keys = new AbbreviatedKeys(inner);
-        return keys.Correct(keys.Guess(key), key);
-    }
+    public static int ChildFor(Block inner, ReadOnlySpan<byte> key) => new AbbreviatedKeys(inner).Find(key);
 
     /// <summary>
     /// Returns the record of a leaf that has this key, or -1. It compares the fingerprints first. They are side by side in memory, so few records are read.

@@ -1,15 +1,19 @@
 using Gache.Primitives;
+using Gache.Store.Paging;
 
 namespace Gache.Store.Blocks;
 
 /// <summary>The keys whose memory a forest reads ahead next. It has copies, because callers have them in different forms.</summary>
-internal sealed class ExpectedKeys
+internal sealed unsafe class ExpectedKeys
 {
     /// <summary>A longer key is not read ahead. Its comparisons take longer than the wait for memory.</summary>
     private const int MaxKeyBytes = 512;
 
     private readonly ExpectedKey[] keys = new ExpectedKey[KeyValueStore.MaxExpected];
     private readonly byte[] bytes = new byte[KeyValueStore.MaxExpected * MaxKeyBytes];
+    private readonly uint[] hashes = new uint[KeyValueStore.MaxExpected];
+    private long layout = -1; // in which the leaves of the keys were found
+    private int taken;
     private int count;
     private int filled;
 
@@ -20,9 +24,11 @@ internal sealed class ExpectedKeys
         uint hash = Crc32C.Compute(key);
 
         // A busy key is in the cache. The changes of a collection name its head and its items in turn.
-        if ((count > 0 && keys[count - 1].Hash == hash) || (count > 1 && keys[count - 2].Hash == hash)) return false;
+        if ((count > 0 && hashes[count - 1] == hash) || (count > 1 && hashes[count - 2] == hash)) return false;
         key.CopyTo(bytes.AsSpan(filled));
+        (hashes[count], layout) = (hash, -1);
         ref ExpectedKey added = ref keys[count++];
+        (added.Route, added.HasKnownRoute) = (0, false);
         (added.Tree, added.Hash, added.At, added.Length, added.Depth) = (tree, hash, filled, key.Length, 0);
         filled += key.Length;
         return true;
@@ -32,8 +38,18 @@ internal sealed class ExpectedKeys
     public Span<ExpectedKey> TakeAll()
     {
         Span<ExpectedKey> all = keys.AsSpan(0, count);
-        (count, filled) = (0, 0);
+        (taken, count, filled) = (count, 0, 0);
         return all;
+    }
+
+    /// <summary>Notes that the keys which were taken last have reached their leaves, in a <see cref="BlockAllocator.Layout"/>.</summary>
+    public void KeepLeaves(long presentLayout) => layout = presentLayout;
+
+    /// <summary>Returns the whole leaf that was read ahead for a key with this hash; none if a block has moved since.</summary>
+    public Block LeafOf(int tree, uint hash, long presentLayout)
+    {
+        int i = layout == presentLayout ? hashes.AsSpan(0, taken).IndexOf(hash) : -1;
+        return i >= 0 && keys[i].Tree == tree && LeafLink.IsWhole(keys[i].Block) ? new Block((byte*)keys[i].Block) : default;
     }
 
     public ReadOnlySpan<byte> BytesOf(in ExpectedKey key) => bytes.AsSpan(key.At, key.Length);
