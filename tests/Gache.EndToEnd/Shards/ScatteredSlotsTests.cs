@@ -32,6 +32,8 @@ public sealed class ScatteredSlotsTests
         await Wait.UntilAsync("all changes are reported", () => Task.FromResult(watching.Changes.Count() == Keys));
         Assert.Equal(Keys, watching.Changes.Select(change => change.Key).Distinct().Count());
 
+        // Metrics may be 200 ms old. Once they have all keys, they also have the entries that wrote them.
+        await Wait.UntilAsync("the metrics have all keys", async () => await SumAsync(both, "gache_store_keys") == Keys);
         foreach (Node node in both)
         {
             foreach (string how in (string[])["&limit=100", "&limit=90&values=true"])
@@ -73,13 +75,15 @@ public sealed class ScatteredSlotsTests
         return (pages, keys);
     }
 
-    private static async Task<long> EntriesAsync(Node[] nodes)
+    private static Task<long> EntriesAsync(Node[] nodes) => SumAsync(nodes, "gache_raft_commit_index");
+
+    private static async Task<long> SumAsync(Node[] nodes, string metric)
     {
         long sum = 0;
         foreach (Node node in nodes)
         {
             string metrics = (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/metrics")).Text;
-            string line = metrics.Split('\n').First(one => one.StartsWith("gache_raft_commit_index", StringComparison.Ordinal));
+            string line = metrics.Split('\n').First(one => one.Split(' ', '{')[0] == metric);
             sum += long.Parse(line[(line.IndexOf('}', StringComparison.Ordinal) + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries)[^1], CultureInfo.InvariantCulture);
         }
 
