@@ -47,7 +47,8 @@ public sealed class OwnFiguresTests
         {
             string info = "";
             await Polling.UntilAsync(async () => FigureIn(info = await ReadInfoAsync(client, "INFO all"), "expired_keys") == 1
-                && FigureIn(info, "evicted_keys") + FigureIn(info, "db1:keys") == 40);
+                && FigureIn(info, "evicted_keys") + FigureIn(info, "db1:keys") == 40
+                && FigureIn(info, "used_memory") <= 1_048_576 / 100 * 90); // only then has the eviction ended
             Assert.Equal((3, 2, 2), (FigureIn(info, "keyspace_hits"), FigureIn(info, "keyspace_misses"), FigureIn(info, "db0:keys")));
             Assert.Equal((2, 1), (FigureIn(info, "cmdstat_get:calls"), FigureIn(info, "errorstat_WRONGTYPE:count")));
             Assert.InRange(FigureIn(info, "evicted_keys"), 15, 39);
