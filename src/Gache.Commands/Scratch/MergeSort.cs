@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Store.Effects;
@@ -56,6 +57,14 @@ internal static class MergeSort
         }
 
         return keys.IsRefused ? [] : sorted;
+    }
+
+    /// <summary>Returns the first eight bytes of a text as a weight. Zeros fill up a shorter text.</summary>
+    public static ulong WeightOf(ReadOnlySpan<byte> text)
+    {
+        Span<byte> first = stackalloc byte[sizeof(ulong)];
+        text[..Math.Min(text.Length, first.Length)].CopyTo(first);
+        return BinaryPrimitives.ReadUInt64BigEndian(first);
     }
 
     /// <summary>Both spans begin with the same items. They swap their roles at each level, so nothing is copied back.</summary>

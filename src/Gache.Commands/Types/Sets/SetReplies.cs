@@ -48,8 +48,6 @@ internal static class SetReplies
     private static ulong WeightOf(ReadOnlySpan<byte> member)
     {
         if (Numbers.TryParse(member, out long number)) return (ulong)(number ^ long.MinValue) >> 1;
-        ulong beginning = 0;
-        for (int i = 0; i < Math.Min(member.Length, sizeof(ulong)); i++) beginning |= (ulong)member[i] << (56 - (8 * i));
-        return (1UL << 63) | (beginning >> 1);
+        return (1UL << 63) | (MergeSort.WeightOf(member) >> 1);
     }
 }

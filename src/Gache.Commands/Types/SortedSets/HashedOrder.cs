@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Gache.Commands.Scratch;
 
 namespace Gache.Commands.Types.SortedSets;
@@ -22,13 +21,6 @@ internal sealed class HashedOrder(SortedSetItems set)
         return order.Length == 0 ? stored : set.StoredAt(tie.First + order[stored.StoredRank - tie.First].Index);
     }
 
-    private static ulong WeightOf(ReadOnlySpan<byte> text)
-    {
-        Span<byte> first = stackalloc byte[sizeof(ulong)];
-        text[..Math.Min(text.Length, first.Length)].CopyTo(first);
-        return BinaryPrimitives.ReadUInt64BigEndian(first);
-    }
-
     /// <summary>The first bytes in which the names differ are their weights, so most names need no comparison.</summary>
     private Weighed[] Sort()
     {
@@ -37,6 +29,6 @@ internal sealed class HashedOrder(SortedSetItems set)
         foreach (ScoredMember member in set.ReadStored(tie.First, tie.Count))
             shared = Math.Min(shared, tails[tails.Add(member.Tail)].CommonPrefixLength(tails[0]));
 
-        return MergeSort.Sort(set.Keys.Stored, tails.Count, i => WeightOf(tails[i][shared..]), tails.Compare);
+        return MergeSort.Sort(set.Keys.Stored, tails.Count, i => MergeSort.WeightOf(tails[i][shared..]), tails.Compare);
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Gache.Commands.Scratch;
 using Gache.Commands.Types.Lists;
 using Gache.Commands.Types.Sets;
@@ -123,12 +122,7 @@ internal static class SortCommands
     }
 
     /// <summary>Returns a text's beginning as a number. It is never 0, because a missing text comes before an empty one.</summary>
-    private static ulong WeightOf(ReadOnlySpan<byte> text)
-    {
-        Span<byte> weight = [1, 0, 0, 0, 0, 0, 0, 0];
-        text[..Math.Min(text.Length, weight.Length - 1)].CopyTo(weight[1..]);
-        return BinaryPrimitives.ReadUInt64BigEndian(weight);
-    }
+    private static ulong WeightOf(ReadOnlySpan<byte> text) => (1UL << 56) | (MergeSort.WeightOf(text) >> 8);
 
     /// <summary>Reads a number as Redis's SORT does: spaces may precede it, a zero byte ends it, and an empty text is zero.</summary>
     private static bool TryReadNumber(CommandContext context, ReadOnlySpan<byte> text, out double number)
