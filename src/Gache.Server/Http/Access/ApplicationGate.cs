@@ -48,7 +48,11 @@ internal sealed class ApplicationGate(ServerParts node, Func<Scope, int> maxConn
         (Scope scope, long began) = (grant.Scope, node.Timer.Now);
         context.Features.Set(new RequestScope(scope));
         if (context.Request.Headers.ContainsKey(NodeHttp.RoutingHeader)) context.Response.Headers[Headers.Slots] = DescribeSlots(scope);
-        if (!IsOfKeys(Target.Parse(RawTarget.Of(context)).Path))
+        ReadOnlySpan<char> path = Target.Parse(RawTarget.Of(context)).Path;
+        bool isOfOneKey = path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal);
+
+        // A session of Redis commands counts itself, and a probe must pass at the limit, too.
+        if (!isOfOneKey && path is not ("/keys" or "/batch" or "/txn" or "/watch"))
         {
             await route(context, grant, permit).ConfigureAwait(false);
             return;
@@ -68,26 +72,21 @@ internal sealed class ApplicationGate(ServerParts node, Func<Scope, int> maxConn
             usage.CountRequest(-1);
         }
 
-        if (!isBeyondLimit) Count(context, usage);
+        if (!isBeyondLimit) Count(context, usage, isOfOneKey);
         if (node.Top.SampleOf(scope) is { } sample) HttpSampling.Count(sample, context, scope, node.Timer.Now - began);
     }
 
     /// <summary>Counts an answered request as a command, and the read of one key also as a hit or a miss.</summary>
-    private static void Count(HttpContext context, ApplicationCounters usage)
+    private static void Count(HttpContext context, ApplicationCounters usage, bool isOfOneKey)
     {
         int status = context.Response.StatusCode;
         if (status == StatusCodes.Status307TemporaryRedirect) return; // the next node counts it
         bool isRefused = status is StatusCodes.Status403Forbidden or StatusCodes.Status507InsufficientStorage;
         usage.CountCall(runMicroseconds: 0, hasFailed: HttpSampling.IsError(status), isRefused);
-        bool readsKey = context.Request.Method is "GET" or "HEAD"
-            && Target.Parse(RawTarget.Of(context)).Path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal);
+        bool readsKey = isOfOneKey && context.Request.Method is "GET" or "HEAD";
         if (readsKey && status is < StatusCodes.Status400BadRequest or StatusCodes.Status404NotFound)
             usage.CountLookups(areFound: status != StatusCodes.Status404NotFound, keys: 1);
     }
-
-    /// <summary>A session of Redis commands counts itself, and a probe must pass at the limit, too.</summary>
-    private static bool IsOfKeys(ReadOnlySpan<char> path) =>
-        path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal) || path is "/keys" or "/batch" or "/txn" or "/watch";
 
     private static string DescribeSlots(Scope scope) => scope.Slot is { } slot
         ? string.Create(CultureInfo.InvariantCulture, $"slot={slot}")
