@@ -37,7 +37,7 @@ internal sealed class SmallKeysMode(Workbench bench, ResourceWatch watch, Cancel
         // The next snapshot is due when the log has two thirds of the size of the last one.
         const int Writes = Sessions / 20 * 11;
         string[] snapshots = FilesOf(node, "*.snapshot");
-        await SetAsync(node.Addresses[0], Writes, static n => (int)(n * 7_919L % Sessions)).ConfigureAwait(false);
+        await SetAsync(node.Addresses[0], Writes, Scatter).ConfigureAwait(false);
         await BothWaysAsync(Invariant($"a start that replays {Writes:N0} writes to cold keys"), RestartAsync).ConfigureAwait(false);
         if (!snapshots.SequenceEqual(FilesOf(node, "*.snapshot"))) throw new CompareException("a snapshot has shortened the replay");
         End(circumstances);
@@ -91,7 +91,7 @@ internal sealed class SmallKeysMode(Workbench bench, ResourceWatch watch, Cancel
             for (; !move.IsCompleted; count++)
             {
                 long sent = Stopwatch.GetTimestamp();
-                await writer.AskAsync(["APPEND", KeyOf(count * 7_919L % Sessions), "+"], stop).ConfigureAwait(false);
+                await writer.AskAsync(["APPEND", KeyOf(Scatter(count)), "+"], stop).ConfigureAwait(false);
                 longest = TimeSpan.FromTicks(Math.Max(longest.Ticks, Stopwatch.GetElapsedTime(sent).Ticks));
             }
 
@@ -100,11 +100,14 @@ internal sealed class SmallKeysMode(Workbench bench, ResourceWatch watch, Cancel
             meter.AddNeeds(title, began, [.. nodes.Processes, .. added]);
             await ExpectAsync(writer, Sessions, "DBSIZE").ConfigureAwait(false);
             for (int n = 0; n < count; n++)
-                await ExpectAsync(writer, ValueBytes + 1, "STRLEN", KeyOf(n * 7_919L % Sessions)).ConfigureAwait(false);
+                await ExpectAsync(writer, ValueBytes + 1, "STRLEN", KeyOf(Scatter(n))).ConfigureAwait(false);
         }
     }
 
-    private static string KeyOf(long number) => Invariant($"session:{number}");
+    /// <summary>Returns the session of the nth random write. No session comes twice before all have come.</summary>
+    private static int Scatter(int n) => (int)(n * 7_919L % Sessions);
+
+    private static string KeyOf(int number) => Invariant($"session:{number}");
 
     private static string[] FilesOf(GacheNodes node, string pattern) => [.. Directory.GetDirectories(node.FolderOf(0))
         .Select(static shard => Path.Combine(shard, "snapshots")).Where(Directory.Exists)
