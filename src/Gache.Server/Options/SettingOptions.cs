@@ -17,7 +17,7 @@ internal static class SettingOptions
             "a quarter of the machine's memory; in a container with a memory limit, as much as fits",
             "memory for stored data", OptionValues.MaxMemory)),
         (SettingId.MaxDataBytes, new("max-data", "SIZE", "--max-memory",
-            "limit for stored data. At it, writes begin to fail with 507 (HTTP) or OOM (Redis). Data beyond --max-memory goes to disk",
+            "limit for stored data, at which writes begin to fail with 507 (HTTP) or OOM (Redis). Data beyond --max-memory goes to disk",
             GiveMaxData)),
         (SettingId.Evict, new("evict", "LIST", "none",
             "keys that can be evicted (LRU) when memory is short. List key prefixes and databases: cache:,db2 means the prefix "
