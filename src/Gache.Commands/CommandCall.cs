@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Gache.Commands.Scripts;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -66,10 +68,10 @@ public sealed class CommandCall
     }
 
     /// <summary>The commands.</summary>
-    public IReadOnlyList<Invocation> Commands => commands;
+    public ImmutableArray<Invocation> Commands => ImmutableCollectionsMarshal.AsImmutableArray(commands);
 
     /// <summary>The watched keys. A transaction does nothing if one has changed; a single command only reports that.</summary>
-    public IReadOnlyList<WatchedKey> Watched => watched;
+    public ImmutableArray<WatchedKey> Watched => ImmutableCollectionsMarshal.AsImmutableArray(watched);
 
     /// <summary>True if the reply is an array of the commands' replies, or null if a watched key has changed.</summary>
     public bool IsTransaction { get; init; }

@@ -13,6 +13,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
 {
     private bool wasTried;
     private Declined? failure;
+    private ShardResult result;
 
     /// <summary>The permit for the operation.</summary>
     public Permit Permit { get; protected set; } = permit;
@@ -52,7 +53,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     public bool IsDone { get; private set; }
 
     /// <summary>The answer of the leader. It counts only without a <see cref="Failure"/>.</summary>
-    public ShardResult Result { get; protected set; }
+    public ref readonly ShardResult Result => ref result;
 
     /// <summary>Why the operation was not executed, or is not known to be; null if it was.</summary>
     public Declined? Failure => failure ?? (Result.Answer.Refusal is { } why ? Declined.Of(why) : null);
@@ -119,11 +120,18 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     public void BeginTry() => (Write, wasTried) = (wasTried ? Write?.ToArray() : Write, true);
 
     /// <summary>Ends the operation with a result, in place of any earlier result or failure.</summary>
-    public void End(in ShardResult result) => (Result, failure, IsDone) = (result, null, true);
+    public void End(in ShardResult end)
+    {
+        result = end;
+        (failure, IsDone) = (null, true);
+    }
 
     /// <summary>Ends the operation with an error of this node.</summary>
     public void Fail(Declined why) => (failure, IsDone) = (why, true);
 
     /// <summary>Forgets the result, so that the operation is executed again.</summary>
-    public virtual void Reopen() => (Result, failure, IsDone, WaitsBecause, LacksMemory) = (default, null, false, null, false);
+    public virtual void Reopen() => (result, failure, IsDone, WaitsBecause, LacksMemory) = (default, null, false, null, false);
+
+    /// <summary>Gives the result another value, and leaves the rest.</summary>
+    protected void ReplaceValue(ReadOnlyMemory<byte> value) => result.Value = value;
 }

@@ -17,13 +17,13 @@ internal static class CallLinks
         if (kind != LinkKind.Required || call.NamesOneSlot) return;
 
         // A script or a pop may leave a named key alone today, and need it tomorrow.
-        for (int i = 0; i < call.Commands.Count; i++)
+        for (int i = 0; i < call.Commands.Length; i++)
         {
             Invocation command = call.Commands[i];
             foreach (int at in command.Row.Keys.In(command.Args)) keys.Link(command.KeyAt(at).Span);
         }
 
-        for (int i = 0; i < call.Watched.Count; i++) keys.Link(call.Watched[i].Key.Span);
+        for (int i = 0; i < call.Watched.Length; i++) keys.Link(call.Watched[i].Key.Span);
     }
 
     /// <summary>Records the links that the call has made for the first time.</summary>

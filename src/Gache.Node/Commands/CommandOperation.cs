@@ -14,16 +14,15 @@ using Gache.Store;
 namespace Gache.Node.Commands;
 
 /// <summary>One command or transaction of a Redis client, from its arrival to its reply. Its owner can use it again.</summary>
-/// <remarks>A single command needs no <see cref="CommandCall"/> while it may still take the shortcut for plain commands.</remarks>
 internal sealed class CommandOperation() : ShardOperation(null!, null, default)
 {
     private ReadAnswer held;
 
     /// <summary>The command; the default for a transaction.</summary>
-    public Invocation Command { get; private set; }
+    public Invocation Command => Call is { IsTransaction: false } call ? call.Commands[0] : default;
 
     /// <summary>The options of the client's connection and node.</summary>
-    public CallOptions Options { get; private set; }
+    public CallOptions Options => Call!.Options;
 
     /// <summary>The deadline of its session; null if it has no session.</summary>
     public CommandDeadline? Deadline { get; set; }
@@ -63,8 +62,8 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     {
         get
         {
-            if (Call is not { } call) return (Rights)Command.Row.AccessWith(Command.Args);
-            KeyAccess access = call.Watched.Count > 0 && call.IsTransaction ? KeyAccess.Read : KeyAccess.None;
+            CommandCall call = Call!;
+            KeyAccess access = call.Watched.Length > 0 && call.IsTransaction ? KeyAccess.Read : KeyAccess.None;
             foreach ((CommandRow row, RespArgs args) in call.Commands) access |= row.AccessWith(args);
             return (Rights)access;
         }
@@ -105,16 +104,10 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     /// <param name="watched">The watched keys among the command's keys; null for none.</param>
     public CommandOperation Begin(Permit permit, in Invocation command, in CallOptions options, WatchedKey[]? watched = null)
     {
-        // Such an operation has no key for which its permit could be renewed. So it ends if any of the rights that it carries does (P13).
-        KeyIndexes keys = command.Row.Keys.In(command.Args);
-        if (command.Row.ReachOf is not null || keys.Count == 0)
-            return Begin(permit, new CommandCall([command], watched) { Options = options });
+        Begin(permit, new CommandCall([command], watched) { Options = options });
 
-        Reopen();
-        (Permit, Command, Options, Call) = (permit, command, options, null);
-        ReadOnlyMemory<byte> key = command.Args[keys.First];
-        (Key, Slot) = (keys.Count == 1 ? key : default, Databases.SlotOf(command.Database, key));
-        if (command.Database != 0 || watched is not null) MakeCall(watched);
+        // Any other operation has no key for which its permit could be renewed. So it ends if any of the rights that it carries does (P13).
+        if (command.Row.ReachOf is null && command.Row.Keys.In(command.Args) is { Count: 1 } keys) Key = command.Args[keys.First];
         return this;
     }
 
@@ -126,15 +119,11 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         return this;
     }
 
-    /// <summary>Gives an open operation its call, unless it has one. It then takes no shortcut.</summary>
-    /// <param name="watched">The watched keys among the command's keys; null for none.</param>
-    public void MakeCall(WatchedKey[]? watched = null) => Call ??= new CommandCall([Command], watched) { Options = Options };
-
     /// <summary>Opens the operation again, for another call. The call must need no other rights.</summary>
     public void Retry(CommandCall call)
     {
         Reopen();
-        (Command, Options, Call, Slot) = (call.IsTransaction ? default : call.Commands[0], call.Options, call, call.Slot);
+        (Call, Slot) = (call, call.Slot);
     }
 
     /// <summary>Ends a plain read. The value stays in the store's memory until <see cref="Release"/>.</summary>
@@ -148,7 +137,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     public void CopyIfListed()
     {
         if (!held.MayLeaveMemory) return;
-        Result = Result with { Value = Result.Value.ToArray() };
+        ReplaceValue(Result.Value.ToArray());
         held.Dispose();
         held = default;
     }
@@ -178,7 +167,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
             held = default;
         }
 
-        if (!Result.Value.IsEmpty) Result = Result with { Value = default };
+        ReplaceValue(default);
     }
 
     /// <inheritdoc/>
@@ -193,7 +182,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     public void Forget()
     {
         Reopen();
-        (Permit, Command, Call, Key, Deadline, Turn) = (null!, default, null, default, null, default);
+        (Permit, Call, Key, Deadline, Turn) = (null!, null, default, null, default);
     }
 
     /// <inheritdoc/>

@@ -80,12 +80,7 @@ internal sealed class CommandRunner
     /// <returns>A task that completes on a thread that must not block.</returns>
     public async ValueTask RunAsync(IShard own, List<CommandOperation> open, RunOptions options)
     {
-        foreach (CommandOperation operation in open)
-        {
-            operation.MakeCall();
-            operation.LacksMemory = false;
-        }
-
+        foreach (CommandOperation operation in open) operation.LacksMemory = false;
         (CommandOperation head, ClientTurns? turns) = (open[0], open[0].Turns);
         using (Turn turn = await TakeTurnAsync(turns, ref open, options, out bool mustWait).ConfigureAwait(false))
         {
@@ -247,7 +242,7 @@ internal sealed class CommandRunner
 
     private static bool UsesLeadersState(CommandCall call)
     {
-        for (int i = 0; i < call.Commands.Count; i++)
+        for (int i = 0; i < call.Commands.Length; i++)
             if (call.Commands[i].Row.UsesLeadersState) return true;
 
         return false;

@@ -122,7 +122,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     }
 
     private static long BytesOf(CommandCall call) =>
-        ((long)(call.Commands.Count + call.Watched.Count) * BytesOfCommand) + ((long)call.Arguments * BytesOfArgument);
+        ((long)(call.Commands.Length + call.Watched.Length) * BytesOfCommand) + ((long)call.Arguments * BytesOfArgument);
 
     private async Task AnswerAsync(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)

@@ -88,7 +88,7 @@ internal static class RequestWire
     public static ReadOnlyMemory<byte> ScriptsWanted { get; } = new[] { byte.MaxValue };
 
     /// <summary>Returns true if a call is a long request from its start. Merely to read it would hold the step too long.</summary>
-    public static bool IsLarge(CommandCall call) => call.Bytes > MaxCallBytes || call.Arguments + call.Watched.Count >= ushort.MaxValue;
+    public static bool IsLarge(CommandCall call) => call.Bytes > MaxCallBytes || call.Arguments + call.Watched.Length >= ushort.MaxValue;
 
     /// <summary>Encodes a request.</summary>
     /// <param name="request">The request.</param>
@@ -98,7 +98,7 @@ internal static class RequestWire
     {
         int textBytes = texts?.Sum(static script => sizeof(uint) + script.Text.Length) ?? 0;
         if (client is not null) textBytes += sizeof(uint) + (3 * client.Length);
-        var writer = new ByteWriter(32 + textBytes + request.Calls.Sum(static call => 57 + (5 * call.Commands.Count) + call.Bytes));
+        var writer = new ByteWriter(32 + textBytes + request.Calls.Sum(static call => 57 + (5 * call.Commands.Length) + call.Bytes));
         writer.WriteUInt64(request.Term);
         writer.WriteUInt64(request.Receipt?.Process ?? 0);
         writer.WriteUInt64(request.Receipt?.Number ?? 0);
@@ -140,8 +140,8 @@ internal static class RequestWire
                 WriteList(writer, rights.Write);
             }
 
-            WriteCount(writer, call.Watched.Count);
-            for (int at = 0; at < call.Watched.Count; at++)
+            WriteCount(writer, call.Watched.Length);
+            for (int at = 0; at < call.Watched.Length; at++)
             {
                 (ReadOnlyMemory<byte> key, KeyVersion version) = call.Watched[at];
                 writer.WriteBlob(key.Span);
@@ -149,8 +149,8 @@ internal static class RequestWire
                 writer.WriteUInt64(version.Due);
             }
 
-            WriteCount(writer, call.Commands.Count);
-            for (int at = 0, count = call.Commands.Count; at < count; at++)
+            WriteCount(writer, call.Commands.Length);
+            for (int at = 0, count = call.Commands.Length; at < count; at++)
             {
                 Invocation command = call.Commands[at];
                 RespArgs args = command.Args;

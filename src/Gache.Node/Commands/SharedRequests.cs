@@ -72,7 +72,7 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
     /// <summary>Returns true if a call may write a hash or a document with one of the prefixes.</summary>
     private static bool MayWaitForIndexes(CommandCall call, IReadOnlyDictionary<Store.Scope, byte[][]> indexed)
     {
-        for (int i = 0; indexed.Count > 0 && i < call.Commands.Count; i++)
+        for (int i = 0; indexed.Count > 0 && i < call.Commands.Length; i++)
         {
             (CommandRow row, RespArgs args) = call.Commands[i];
             if (row.Group is not (CommandGroup.Hashes or CommandGroup.Json or CommandGroup.Keys or CommandGroup.Scripts)) continue;

@@ -43,7 +43,8 @@ internal enum ShardResultKind : byte
 /// <param name="Answer">The answer of the replica. For a read it has the revision, and whether the key exists.</param>
 /// <param name="Value">The value of a read, in memory of its own.</param>
 /// <param name="ExpiresInMilliseconds">The time until a read key expires; null if it never does.</param>
-internal readonly record struct ShardResult(
+/// <remarks>It is large, and each copy into the heap has a write barrier. So the way of every command changes it in place.</remarks>
+internal record struct ShardResult(
     ShardResultKind Kind, WriteAnswer Answer = default, ReadOnlyMemory<byte> Value = default, ulong? ExpiresInMilliseconds = null)
 {
     /// <summary>The result of a call that surely had no effect, although a leader may have seen it.</summary>
@@ -51,58 +52,58 @@ internal readonly record struct ShardResult(
         new Refusal(RefusalCode.Superseded, "leadership changed, and the command had no effect. Try again"));
 
     /// <summary>See <see cref="ReadAnswer.Collection"/>.</summary>
-    public CollectionSize? Collection { get; init; }
+    public CollectionSize? Collection { get; set; }
 
     /// <summary>True if a read has found a collection, and has no packed form of it.</summary>
-    public bool IsUnpacked => Collection is not null && Value.IsEmpty;
+    public readonly bool IsUnpacked => Collection is not null && Value.IsEmpty;
 
     /// <summary>True if the operation waits for load or a large command that refused it. Its next try gets the whole time.</summary>
-    public bool HasNewTimeout { get; init; }
+    public bool HasNewTimeout { get; set; }
 
     /// <summary>The keys that the call of a tracking client has used; null if they are not known.</summary>
-    public KeyReport? Report { get; init; }
+    public KeyReport? Report { get; set; }
 
     /// <summary>The kinds of the errors in the reply; null if all are ordinary.</summary>
-    public ReplyKinds? Kinds { get; init; }
+    public ReplyKinds? Kinds { get; set; }
 
     /// <summary>True if a call has changed keys.</summary>
-    public bool HasChanged { get; init; }
+    public bool HasChanged { get; set; }
 
     /// <summary>True if a call has found that one of its watched keys has changed.</summary>
-    public bool HasWatchedChanged { get; init; }
+    public bool HasWatchedChanged { get; set; }
 
     /// <summary>The change of the connection's credit, which a leader reports to the client's node.</summary>
-    public CreditChange CreditChange { get; init; }
+    public CreditChange CreditChange { get; set; }
 
     /// <summary>True if the operation was refused, but may have had an effect.</summary>
-    public bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
+    public readonly bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
 
     /// <summary>True if the operation was refused for lack of places or of memory.</summary>
-    public bool IsOverloaded => Answer.Refusal is { Code: RefusalCode.Overloaded };
+    public readonly bool IsOverloaded => Answer.Refusal is { Code: RefusalCode.Overloaded };
 
     /// <summary>True if the operation was refused because the replica's queue is full.</summary>
-    public bool FoundQueueFull => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.QueueFull };
+    public readonly bool FoundQueueFull => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.QueueFull };
 
     /// <summary>True if the operation's keys must wait a moment, for eviction or for a move.</summary>
-    public bool MustSlowDown => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.AwaitsEviction };
+    public readonly bool MustSlowDown => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.AwaitsEviction };
 
     /// <summary>True if the operation was refused for lack of memory that all clients share.</summary>
-    public bool FoundNoMemory => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.Other };
+    public readonly bool FoundNoMemory => Answer.Refusal is { Code: RefusalCode.Overloaded, Cause: LimitCause.Other };
 
     /// <summary>True if the shard has executed the operation, or has said that it runs a large command.</summary>
-    public bool ShowsProgress =>
+    public readonly bool ShowsProgress =>
         Kind is not (ShardResultKind.Deferred or ShardResultKind.Refused) || Answer.Refusal is { Code: RefusalCode.Busy };
 
     /// <summary>True if the leader has handed a call back, because the client's node must execute it in another way.</summary>
-    public bool IsHandedBack => Kind is ShardResultKind.MustSplit or ShardResultKind.MustRunLong or ShardResultKind.MustYield;
+    public readonly bool IsHandedBack => Kind is ShardResultKind.MustSplit or ShardResultKind.MustRunLong or ShardResultKind.MustYield;
 
     /// <summary>The error that is the whole reply of a call; null for any other result.</summary>
-    public RespError? ReplyError => Kind == ShardResultKind.Replied ? ErrorAt(ReplyKinds.WholeReply, Value.Span) : null;
+    public readonly RespError? ReplyError => Kind == ShardResultKind.Replied ? ErrorAt(ReplyKinds.WholeReply, Value.Span) : null;
 
     /// <summary>Returns the error in a place of the reply, with its kind; null if no error is there.</summary>
     /// <param name="place">See <see cref="ReplyKinds"/>.</param>
     /// <param name="part">The part of the reply in that place.</param>
-    public RespError? ErrorAt(int place, ReadOnlySpan<byte> part) => Replies.ErrorOf(part) is not { } text ? null
+    public readonly RespError? ErrorAt(int place, ReadOnlySpan<byte> part) => Replies.ErrorOf(part) is not { } text ? null
         : Kinds?.ErrorAt(place, text) ?? new RespError(ErrorKind.Ordinary, text);
 
     /// <summary>Returns the result of a call that is refused for good.</summary>
@@ -131,7 +132,7 @@ internal readonly record struct ShardResult(
         };
 
     /// <summary>True if the operation was surely not executed, and may succeed at another node or in a moment.</summary>
-    public bool MayGoElsewhere => Kind == ShardResultKind.Deferred || HasNewTimeout
+    public readonly bool MayGoElsewhere => Kind == ShardResultKind.Deferred || HasNewTimeout
         || Answer.Refusal is { Code: RefusalCode.NotLeader or RefusalCode.NotServed or RefusalCode.NotServing or RefusalCode.ShuttingDown }
         || Answer.Refusal is { Code: RefusalCode.Superseded or RefusalCode.NoLeader };
 }

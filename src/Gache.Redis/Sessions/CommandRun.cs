@@ -420,7 +420,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         session.HasRunAtFollower = operation?.Call is { HasRunAtFollower: true };
         session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
         bool mayBreakWatch = operation is { Result.HasWatchedChanged: true } || outcome.Kind == CommandOutcomeKind.Unknown;
-        if (mayBreakWatch && operation is { Call.Watched.Count: > 0 }) session.Watch.Break();
+        if (mayBreakWatch && operation is { Call.Watched.Length: > 0 }) session.Watch.Break();
         session.Tracking?.Ended(operation);
         session.Written.Add(operation);
         operation?.Release();

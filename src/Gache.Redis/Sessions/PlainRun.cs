@@ -249,12 +249,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     private void EndWrites(List<CommandOperation> operations)
     {
         var ends = new ShardResult[operations.Count];
-        for (int i = 0; i < ends.Length; i++)
-        {
-            operations[i].MakeCall(); // an operation without one counts as a read
-            ends[i] = operations[i].RetryIfBusy(ShardResult.Of(writes[i]));
-        }
-
+        for (int i = 0; i < ends.Length; i++) ends[i] = operations[i].RetryIfBusy(ShardResult.Of(writes[i]));
         BatchRun.Settle(operations, ends, mayGoElsewhere: true);
     }
 }

@@ -216,9 +216,9 @@ internal sealed class TrackingHub
         ulong revision = report?.Revision ?? 0;
         bool isExact = report is { Changed.IsCut: false };
         bool skipsAlways = !result.HasChanged || client.SkipsOwnChanges;
-        int lastWrite = call.Commands.Count - 1;
+        int lastWrite = call.Commands.Length - 1;
         while (lastWrite >= 0 && !call.Commands[lastWrite].Row.IsWrite) lastWrite--;
-        for (int at = 0; at < call.Commands.Count; at++)
+        for (int at = 0; at < call.Commands.Length; at++)
         {
             Invocation command = call.Commands[at];
             if (command.Row is { IsWrite: false, Script: ScriptArgument.None })

@@ -12,7 +12,7 @@ internal static class Crc16
     public static int Compute(ReadOnlySpan<byte> bytes, int crc = 0)
     {
         // Each step waits for the one before, so few steps of many bytes take less time than many of one byte.
-        ReadOnlySpan<ushort> tables = Tables;
+        ReadOnlySpan<ushort> tables = Tables.AsSpan(0, Step * 256); // with a known length, no index needs a check
         for (; bytes.Length >= Step; bytes = bytes[Step..])
         {
             crc = tables[(7 * 256) + (byte)((crc >> 8) ^ bytes[0])] ^ tables[(6 * 256) + (byte)(crc ^ bytes[1])]
@@ -20,6 +20,7 @@ internal static class Crc16
                 ^ tables[(2 * 256) + bytes[5]] ^ tables[256 + bytes[6]] ^ tables[bytes[7]];
         }
 
+        for (; bytes.Length >= 2; bytes = bytes[2..]) crc = tables[256 + (byte)((crc >> 8) ^ bytes[0])] ^ tables[(byte)(crc ^ bytes[1])];
         foreach (byte one in bytes) crc = ((crc << 8) ^ tables[(byte)((crc >> 8) ^ one)]) & 0xFFFF;
         return crc;
     }

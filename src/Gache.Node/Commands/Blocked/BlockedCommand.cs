@@ -40,10 +40,10 @@ internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOper
     private readonly long began = calls.Time.GetTimestamp();
     private readonly long arrival = calls.NextArrival();
     private readonly int slot = operation.Slot;
+    private readonly bool isRead = operation.IsRead;
     private readonly CallerThread? caller = CallerThread.Current;
     private Invocation command = operation.Command;
     private RespArgs? pinning = operation.Command.Row.Blocking!.PinnedBy?.Invoke(operation.Command.Args);
-    private bool isRead; // known from the first wait on, because an operation without its call counts as a read
     private bool wasEmpty; // a try has found the keys empty
     private ItemWaitEnd lastWait;
 
@@ -137,7 +137,6 @@ internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOper
         {
             Options = operation.Options with { Arrival = arrival },
         };
-        isRead = nextTry.IsReadOnly;
         TimeSpan most = LeftUpTo(isInLine ? BlockedCalls.Pause : PollInterval());
         CancellationToken[] ends = [Gone, Unblocking, operation.Permit.Ended];
         lastWait = MayGoOn()

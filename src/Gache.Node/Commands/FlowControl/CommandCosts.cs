@@ -25,8 +25,8 @@ internal sealed class CommandCosts(ScriptTimes scripts)
     /// <summary>Adds all commands of a call to a turn.</summary>
     public void AddTo(ref TurnSize size, CommandCall call)
     {
-        for (int i = 0; i < call.Commands.Count; i++) AddTo(ref size, call.Commands[i].Row, call.Commands[i].Args);
-        if (call.Commands.Count == 0) size.Add(0, call.Bytes, !call.IsReadOnly);
+        for (int i = 0; i < call.Commands.Length; i++) AddTo(ref size, call.Commands[i].Row, call.Commands[i].Args);
+        if (call.Commands.Length == 0) size.Add(0, call.Bytes, !call.IsReadOnly);
     }
 
     /// <summary>Learns from the operations that have got a reply.</summary>
@@ -35,7 +35,7 @@ internal sealed class CommandCosts(ScriptTimes scripts)
         (long time, int timed, long bytes, int answered) = (0, 0, 0, 0);
         foreach (CommandOperation operation in operations)
         {
-            if (operation is not { IsDone: true, Call: { Commands.Count: > 0 and var count } call, Result.Value.Length: > 0 }) continue;
+            if (operation is not { IsDone: true, Call: { Commands.Length: > 0 and var count } call, Result.Value.Length: > 0 }) continue;
             (bytes, answered) = (bytes + operation.Result.Value.Length, answered + count);
             int slow = 0; // only the time of the whole call is known
             for (int i = 0; i < count; i++) slow += IsFast(call.Commands[i].Row) ? 0 : 1;
