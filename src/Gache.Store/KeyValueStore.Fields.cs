@@ -63,7 +63,7 @@ public sealed partial class KeyValueStore
         int changed = 0;
         Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
         int hashes = DueKeys.HashesOf(slot);
-        while (changed < most && table.Dues.TryFirst(hashes, kind, out ulong at, buffer, out Span<byte> key) && now.Ends(at))
+        while (changed < most && table.Dues.TryFirst(hashes, kind, now, buffer, out Span<byte> key))
             changed += ExpireFields(slot, key, now, most - changed);
 
         return changed;

@@ -53,17 +53,17 @@ public sealed partial class KeyValueStore
     private bool MayBeDue(Moment now, IReadOnlyList<byte[]> prefixes, ValueKind kind, int? onlySlot)
     {
         (ulong at, ulong date) = (Math.Max(now.StoreTime, time.Applied), Math.Max(now.Date, clocks.PassedDate));
-        (int left, var loads) = (MaxCheckedForExpiry, new Loads(isGuess: true));
+        (var count, var loads) = (new DueCount(MaxCheckedForExpiry), new Loads(isGuess: true));
         foreach (int slot in due.SlotsUntil(at).Concat(dueFields.SlotsUntil(at)).Concat(dates.SlotsUntil(date)))
         {
             if (slot != (onlySlot ?? slot)) continue;
             var passed = PassedIn(slot, now with { Date = date });
             bool isOfHash = table.Dues.IsAnyDue(
-                DueKeys.HashesOf(slot), passed, key => --left < 0 || (kind == ValueKind.Hash && HasPrefix(key)));
-            if (--left < 0 || isOfHash || !table.Blocks.VisitDue(slot, passed, ref left, IsOther, ref loads)) return true;
+                DueKeys.HashesOf(slot), passed, key => --count.Left < 0 || (kind == ValueKind.Hash && HasPrefix(key)));
+            if (--count.Left < 0 || isOfHash || !table.Blocks.VisitDue(slot, passed, ref count, IsOther, ref loads)) return true;
         }
 
-        return left <= 0 || loads.HasMetCold;
+        return count.Left <= 0 || loads.HasMetCold;
 
         bool IsOther(int slot, BlockRecord record, ref Loads _) => !HasPrefix(record.Key) || KindOf(record) != kind;
 

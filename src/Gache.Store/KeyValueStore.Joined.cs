@@ -13,16 +13,19 @@ public sealed partial class KeyValueStore
     /// <param name="place">The place of the write in its entry, from 0.</param>
     public ApplyResult ResultOfJoined(int place) => joinedResults![place];
 
+    /// <summary>An entry deletes these before its first write. Deletions between its writes could not be read ahead.</summary>
+    private static int DeletedBeside(int writes) => Math.Min(DeletedBesideACommand * writes, DeletedByATime);
+
     private ApplyResult ApplyJoined(JoinedWrites writes)
     {
         joinedResults ??= new ApplyResult[JoinedWrites.MaxCount];
         Span<int> slots = stackalloc int[MaxExpected];
+        DeleteWhatIsOver(DeletedBeside(writes.Count));
         for (int place = 0; place < writes.Count; place++)
         {
             if (place % MaxExpected == 0) ExpectJoined(writes, slots);
             bool isRead = writes.MoveNext() & Command.TryParse(writes.Current, out CommandView view);
             Invariant.Holds(isRead && view.Kind.IsOfKey(), $"entry {AppliedIndex} has a write that cannot be read");
-            DeleteWhatIsOver(DeletedBesideACommand);
             joinedResults[place] = ApplyToKey(slots[place % MaxExpected], view);
             TellApplied(); // watchers must not take the writes for one transaction
         }

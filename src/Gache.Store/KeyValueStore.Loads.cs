@@ -72,18 +72,28 @@ public sealed partial class KeyValueStore
         }
         else if (kind is not (CommandKind.Calendar or CommandKind.Settings or CommandKind.Links))
         {
-            int most = DeletedBesideACommand * Math.Max(1, JoinedWrites.Of(command).Count);
-            LoadExpired(now, most, ref loads);
+            int most = DeletedBeside(Math.Max(1, JoinedWrites.Of(command).Count));
+            LoadExpiredKeys(Reached(now), most, ref loads);
             loads.IsIncomplete |= HasDroppedItems && most + (isOfEffects ? entry.Changes : 0) > FewSweptItems;
         }
     }
 
-    /// <summary>Loads the keys that a time entry of this moment would delete.</summary>
-    public void LoadExpired(Moment now, ref Loads loads) => LoadExpired(now, DeletedByATime, ref loads);
-
-    private void LoadExpired(Moment now, int most, ref Loads loads)
+    /// <summary>Loads the keys and the fields that a time entry of this moment would delete.</summary>
+    public void LoadExpired(Moment now, ref Loads loads)
     {
-        now = new Moment(Math.Max(now.StoreTime, time.Applied), Math.Max(now.Date, clocks.PassedDate));
+        LoadExpiredKeys(Reached(now), DeletedByATime, ref loads);
+        if (table.DueFields.WasUsed) LoadExpiredFields(Reached(now), ref loads);
+    }
+
+    private Moment Reached(Moment now) => new(Math.Max(now.StoreTime, time.Applied), Math.Max(now.Date, clocks.PassedDate));
+
+    /// <summary>Lists the slots of a schedule in the order in which an entry of this moment comes to them.</summary>
+    private IEnumerable<int> SlotsDueIn(DueSlots schedule, Moment now) =>
+        schedule.EarliestUntil(now.StoreTime, passing: dates.SlotsUntil(now.Date)).Distinct();
+
+    /// <summary>Follows <see cref="DeleteWhatIsOver"/>. The step would wait for each key that this misses.</summary>
+    private void LoadExpiredKeys(Moment now, int most, ref Loads loads)
+    {
         if (due.NextAt > now.StoreTime && dates.NextAt > now.Date) return;
         loadExpired ??= (int slot, BlockRecord record, ref Loads taken) =>
         {
@@ -92,13 +102,44 @@ public sealed partial class KeyValueStore
             return true;
         };
 
-        // A slot whose date passes goes before all others.
-        IEnumerable<int> slots = due.EarliestUntil(now.StoreTime);
-        foreach (int slot in dates.NextAt > now.Date ? slots : dates.SlotsUntil(now.Date).Order().Concat(slots))
+        var count = new DueCount(most);
+        foreach (int slot in SlotsDueIn(due, now).TakeWhile(_ => count.Left > 0))
+            table.Blocks.VisitDue(slot, PassedIn(slot, now), ref count, loadExpired, ref loads);
+    }
+
+    /// <summary>Follows <see cref="DeleteExpiredFields"/>.</summary>
+    private void LoadExpiredFields(Moment now, ref Loads loads)
+    {
+        (int left, Loads taken) = (DeletedByATime, loads);
+        foreach (int slot in SlotsDueIn(dueFields, now))
         {
-            if (most <= 0) return;
-            table.Blocks.VisitDue(slot, PassedIn(slot, now), ref most, loadExpired, ref loads);
+            PassedTime passed = PassedIn(slot, now);
+            if (table.Dues.IsAnyDue(DueKeys.HashesOf(slot), passed, key => (left -= LoadFields(slot, key, passed, left, ref taken)) <= 0))
+                break;
         }
+
+        loads = taken;
+    }
+
+    /// <summary>Loads a hash's head, and then its expired fields. Returns the least number of records that their deletion changes.</summary>
+    [SkipLocalsInit]
+    private int LoadFields(int slot, ReadOnlySpan<byte> key, PassedTime now, int most, ref Loads loads)
+    {
+        if (LoadChange(slot, key, Removal, replaces: false, ref loads) is not { } record) return 2;
+        (int tree, CollectionHead head) = (Trees.ItemsOf(slot), record.Head);
+        ExpiredFields expired = table.DueFields.FindExpired(tree, head.Id, now);
+        if (expired.Count == head.Items)
+        {
+            LoadDrop(slot, record, ref loads);
+            return 1 + (int)Math.Min(head.Items, DroppedAtOnce);
+        }
+
+        int count = (int)Math.Min(most, expired.Count);
+        Span<byte> buffer = stackalloc byte[ItemKeys.MaxBytes];
+        for (int i = 0; i < count; i++)
+            LoadChange(tree, table.DueFields.KeyAt(tree, expired.RankAt(i), buffer), Removal, replaces: false, ref loads);
+
+        return 1 + count;
     }
 
     private void LoadWrite(ReadOnlySpan<byte> write, ref Loads loads)

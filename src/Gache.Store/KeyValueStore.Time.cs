@@ -241,12 +241,10 @@ public sealed partial class KeyValueStore
     private int ExpireKeys(int slot, DueKind kind, int most)
     {
         if (kind == DueKind.Date && clocks.PassedDate == 0) return 0;
-        ulong now = PassedIn(slot).LastOf(kind);
+        PassedTime now = PassedIn(slot);
         int expired = 0;
         Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
-        for (; expired < most && table.Dues.TryFirst(slot, kind, out ulong at, buffer, out Span<byte> key) && at <= now; expired++)
-            Expire(slot, key);
-
+        for (; expired < most && table.Dues.TryFirst(slot, kind, now, buffer, out Span<byte> key); expired++) Expire(slot, key);
         return expired;
     }
 

@@ -128,8 +128,9 @@ public sealed class ExpiryOrderTests
             foreach (DueKind kind in DueKinds.All)
             {
                 (ulong Due, string Key) first = Sorted.FirstOrDefault(one => DueKinds.Of(one.Due) == kind, (Due: 0ul, Key: ""));
-                Assert.Equal(first.Due != 0, dues.TryFirst(Tree, kind, out ulong due, default, out Span<byte> key));
-                Assert.Equal(first, (due, Encoding.ASCII.GetString(key)));
+                ulong at = Math.Max(first.Due, kind.Origin()) - kind.Origin();
+                Assert.Equal(first.Due != 0, dues.TryFirst(Tree, kind, new PassedTime(at, at, at), default, out Span<byte> key));
+                Assert.Equal(first.Key, Encoding.ASCII.GetString(key));
                 Assert.Equal(first.Due == 0 ? null : first.Due, dues.FirstDueOf(Tree, kind));
             }
         }

@@ -39,7 +39,7 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog, Receipts rece
         if (entry.Index > lookedIndex || entry.Index <= coldIndex) store.LoadChanges(entry.Payload.Span, ref loads);
         receipts.Load(entry.Payload.Span, ref loads);
         if (next.Rounds.Await(loads) is not { } read)
-            return loads.IsIncomplete || next.Rounds.AreOver ? ColdApply.InLoan : ColdApply.InStep;
+            return loads.IsIncomplete || loads.IsCut || next.Rounds.AreOver ? ColdApply.InLoan : ColdApply.InStep;
 
         if (!read.Await(state.Wake)) state.Wake();
         return Wait();

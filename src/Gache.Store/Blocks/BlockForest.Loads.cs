@@ -1,6 +1,5 @@
 using Gache.Store.Paging;
 using Gache.Store.Slots;
-using Gache.Store.Time;
 
 namespace Gache.Store.Blocks;
 
@@ -9,9 +8,6 @@ internal sealed unsafe partial class BlockForest
 {
     /// <summary>Only inner blocks of items have counts.</summary>
     private const int LikelyKeysOfLeaf = 8;
-
-    /// <summary>Looks at a record whose time has come. Returns false to end the search.</summary>
-    public delegate bool DueVisitor(int slot, BlockRecord record, ref Loads loads);
 
     /// <summary>Finds a record, if it is in memory.</summary>
     /// <param name="tree">Its tree.</param>
@@ -84,16 +80,6 @@ internal sealed unsafe partial class BlockForest
         if (roots[tree] != 0) LoadSpan(ref roots[tree], default, 0, key, ref span, ref loads, prefix);
     }
 
-    /// <summary>Passes the keys of a slot whose time has come, and loads their leaves.</summary>
-    /// <param name="slot">The slot.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="left">The most keys. A leaf that is not in memory yet counts as one.</param>
-    /// <param name="visit">Gets each key that is in memory.</param>
-    /// <param name="loads">Takes the reads.</param>
-    /// <returns>False if the visitor has ended the search.</returns>
-    public bool VisitDue(int slot, PassedTime now, ref int left, DueVisitor visit, ref Loads loads) =>
-        !FirstDuesOf(slot).IsAnyOver(now) || VisitDue(ref roots[slot], now, ref left, visit, ref loads);
-
     /// <summary>Returns true if a link leads to a whole block now. Otherwise that is being read.</summary>
     private bool TryOpen(ref nint link, ref Loads loads)
     {
@@ -114,28 +100,6 @@ internal sealed unsafe partial class BlockForest
         }
 
         return ref link;
-    }
-
-    private bool VisitDue(ref nint link, PassedTime now, ref int left, DueVisitor visit, ref Loads loads)
-    {
-        if (!TryOpen(ref link, ref loads))
-        {
-            left--;
-            return true;
-        }
-
-        Block block = LeafLink.BlockOf(link);
-        for (int i = 0; i < block.Count && left > 0; i++)
-        {
-            if (!DuesOf(block[i], block.Level).IsAnyOver(now)) continue;
-            if (block.Level == 0) left--;
-            bool goesOn = block.Level == 0
-                ? visit(block.Slot, block[i], ref loads)
-                : VisitDue(ref block[i].Link, now, ref left, visit, ref loads);
-            if (!goesOn) return false;
-        }
-
-        return true;
     }
 
     private void LoadSpan(

@@ -69,6 +69,9 @@ internal sealed class PagerClock(Pager pager)
     /// <summary>Lets the present excess hold nobody up. It comes from a lower budget, or from a full disk.</summary>
     public void Tolerate() => toleratedBytes = Math.Max(0, pager.Excess);
 
+    /// <summary>Lets the leaves that were loaded for an entry stay until its end. Its first change would evict those of the next.</summary>
+    public void KeepLoaded() => MaxLeafBytes = Math.Max(MaxLeafBytes, pager.LeafBytes + (pager.BudgetBytes / 16));
+
     public void EndRest() => restsUpToBytes = long.MinValue;
 
     /// <summary>Evicts leaves and values. No code may hold a record, a path or a value of any forest.</summary>

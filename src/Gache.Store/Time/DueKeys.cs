@@ -40,19 +40,19 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
 
     public bool AreThereIn(int slot) => Trees.IsOfKeys(slot) ? KeyCountOf(slot) > 0 : trees is not null && !trees.IsEmpty(slot);
 
-    /// <summary>Finds the key of a slot that expires first.</summary>
+    /// <summary>Finds the key of a slot that expires first, if its time has come. Otherwise its leaf is not read.</summary>
     /// <param name="slot">The slot.</param>
     /// <param name="kind">Only keys with this kind of expiry count.</param>
-    /// <param name="due">The time at which the key expires, in the slot's time.</param>
+    /// <param name="now">The time.</param>
     /// <param name="buffer">Gets a copy of the key, unless that is longer.</param>
     /// <param name="key">The copy.</param>
-    /// <returns>False if no key of the slot expires.</returns>
-    public bool TryFirst(int slot, DueKind kind, out ulong due, Span<byte> buffer, out Span<byte> key)
+    public bool TryFirst(int slot, DueKind kind, PassedTime now, Span<byte> buffer, out Span<byte> key)
     {
         bool isOfHash = TryFirst(slot, kind, out BlockRecord first);
-        due = isOfHash ? DueOf(first) : records.FirstDuesOf(slot).Get(kind);
-        key = LongKeys.Copy(isOfHash ? first.Key[sizeof(ulong)..] : due == 0 ? default : records.FirstKeyDueAt(slot, due), buffer);
-        return due != 0;
+        ulong due = isOfHash ? DueOf(first) : records.FirstDuesOf(slot).Get(kind);
+        bool isOver = now.Ends(due);
+        key = !isOver ? default : LongKeys.Copy(isOfHash ? first.Key[sizeof(ulong)..] : records.FirstKeyDueAt(slot, due), buffer);
+        return isOver;
     }
 
     /// <summary>Returns the number of keys in a slot that expire.</summary>
