@@ -24,8 +24,11 @@ internal sealed class DiskThreads
             threads++;
         }
 
-        new Thread(Work) { IsBackground = true, Name = "gache disk" }.Start();
+        // A start waits until its thread runs. The caller is the replica's step, and may need all threads at once.
+        ThreadPool.UnsafeQueueUserWorkItem(static disk => disk.Start(), this, preferLocal: false);
     }
+
+    private void Start() => new Thread(Work) { IsBackground = true, Name = "gache disk" }.Start();
 
     private void Work()
     {

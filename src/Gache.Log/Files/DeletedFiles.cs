@@ -28,14 +28,21 @@ internal static class DeletedFiles
         try
         {
             File.Delete(path);
-            if (file is null || !NativeCalls.IsNobodys(file)) return;
-            FreeLater(new Deleted(file, RandomAccess.GetLength(file), Path.GetDirectoryName(Path.GetFullPath(path))!));
+            if (file is not null) Close(file, path);
             file = null;
         }
         finally
         {
             file?.Dispose();
         }
+    }
+
+    /// <summary>Closes a file that was deleted. If it is large and nobody else uses it, its space is freed in the background.</summary>
+    public static void Close(SafeFileHandle file, string path)
+    {
+        long bytes = OperatingSystem.IsLinux() && NativeCalls.IsNobodys(file) ? RandomAccess.GetLength(file) : 0;
+        if (bytes > PieceBytes) FreeLater(new Deleted(file, bytes, Path.GetDirectoryName(Path.GetFullPath(path))!));
+        else file.Dispose();
     }
 
     private static SafeFileHandle? OpenIfLarge(string path)

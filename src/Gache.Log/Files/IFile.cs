@@ -36,6 +36,9 @@ public interface IFile : IDisposable
     {
     }
 
+    /// <summary>Closes a file that was deleted, and frees its space so that it does not delay the syncs of other files.</summary>
+    void Discard() => Dispose();
+
     /// <summary>Makes later reads come from the disk, as far as the system allows. Otherwise cached pages would hide damage on the disk.</summary>
     void ForgetCached();
 }

@@ -71,6 +71,8 @@ internal sealed class RealFile(string path, SafeFileHandle handle) : IFile
         if (OperatingSystem.IsLinux()) NativeCalls.ForgetCached(handle);
     }
 
+    public void Discard() => DeletedFiles.Close(handle, path);
+
     public void Dispose() => handle.Dispose();
 
     /// <summary>Gives a new file its full size at once, so that no later sync has to write a new size to the file system's journal.</summary>

@@ -92,6 +92,6 @@ public sealed record ScratchSpace(IFileSystem Files, string Folder) : IScratchFo
             unwrittenBytes = 0;
         }
 
-        public void Dispose() => file.Dispose();
+        public void Dispose() => file.Discard();
     }
 }

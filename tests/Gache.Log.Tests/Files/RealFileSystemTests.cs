@@ -124,6 +124,20 @@ public sealed class RealFileSystemTests : IDisposable
         Assert.True(SpinWait.SpinUntil(() => DeletedFiles.BytesToFree == 0, TimeSpan.FromSeconds(30)));
     }
 
+    [Fact]
+    public void A_discarded_file_is_freed_unless_it_has_a_name()
+    {
+        const long Size = 20 << 20;
+        (string deleted, string named) = (Path.Combine(folder, "deleted"), Path.Combine(folder, "named"));
+        Files.Create(named, Size).Discard();
+        IFile file = Files.Create(deleted, Size);
+        Files.Delete(deleted);
+        file.Discard();
+        AwaitFreed();
+
+        Assert.Equal(Size, new FileInfo(named).Length);
+    }
+
     // Waits until this process holds no more deleted files of the folder than this.
     private void AwaitFreed(int stillOpen = 0)
     {
