@@ -315,6 +315,7 @@ internal sealed class StatusSource(
         if (shard.IsDiskLow || space.IsLow) yield return DiskFull;
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
         if (store.Indexes?.Failure is { } index) yield return new Alarm(AlarmCode.IndexFailed, index);
+        if (!reads.HasCaughtUp()) yield break; // a node that replays its log passes limits and imports that have ended long ago
         if (indexSpace.Alarm is { } ofIndexes && !shard.IsMemoryFull) yield return ofIndexes;
         if (store.Imports.All.Count > 0) yield return DescribeImports();
         if (DescribeMemory(figures.Bytes, shard) is { } memory)

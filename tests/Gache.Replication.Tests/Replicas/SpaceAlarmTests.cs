@@ -31,6 +31,25 @@ public sealed class SpaceAlarmTests
     }
 
     [Fact]
+    public void A_node_that_starts_from_an_old_state_raises_no_alarm_about_its_size()
+    {
+        const int Keys = 100;
+        using var room = Room.OfVoters(3);
+        Seat away = room.Seats.First(seat => !seat.Leads);
+        for (int i = 0; i < Keys; i++) Write(room, Command.EncodeSet(KeyOf(i), new byte[8_000]));
+        room.WriteUntilSnapshotAt(away, room.Leader.Core.CommitIndex);
+        away.Options = away.Options with { MaxStoreBytes = away.Replica.Status.DataBytes };
+        away.Kill();
+        for (int i = 0; i < Keys; i++) Write(room, Command.EncodeDelete(KeyOf(i)));
+
+        room.Loses = (from, to, _) => from == away || to == away;
+        away.Start();
+        room.Until("it has its snapshot", () => away.Replica.Status.DataBytes >= away.Options.MaxStoreBytes / 10 * 9);
+
+        Assert.False(away.Replica.Status.Has(AlarmCode.MemoryLow) || away.Replica.Status.Has(AlarmCode.MemoryFull));
+    }
+
+    [Fact]
     public void All_members_raise_disk_full_while_the_disk_of_one_follower_refuses_writes()
     {
         using var room = Room.OfVoters(3);
