@@ -347,6 +347,15 @@ public sealed class BacklogTests : IDisposable
     }
 
     [Theory]
+    [InlineData("10gb")]
+    [InlineData(" 512 MiB")]
+    public void A_size_is_no_list_of_queues(string list)
+    {
+        Assert.Null(CacheKeys.ParseOverflow(list, out string? error));
+        Assert.Equal("to limit the data, use --max-data", error);
+    }
+
+    [Theory]
     [InlineData("celery")]
     [InlineData("default")]
     [InlineData("flase*")]

@@ -43,7 +43,7 @@ internal sealed class OverflowChange
         NodeReply[] replies = await nodes.AskAsync(NodeQuestion.OverflowFits, default, AllNodes.Timeout / 2).ConfigureAwait(false);
         return replies.Where(static reply => reply.Body.Span is not [1])
             .Select(static reply =>
-                $"the data may not fit into the memory of the node at {reply.Node}, unless it is below {Limit.NearPercent} % of that")
+                $"the data may not fit into the memory of the node at {reply.Node}. It must be below {Limit.NearPercent} % of --max-memory")
             .FirstOrDefault();
     }
 

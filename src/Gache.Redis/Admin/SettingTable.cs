@@ -64,7 +64,7 @@ internal static class SettingTable
         !RedisSize.TryParse(text, out long bytes) ? new(Error: "argument must be a memory value, such as 1536mb")
         : bytes is <= 0 or >= SmallestMaxMemoryBytes ? new(bytes)
         : new(Error: $"argument must be at least {SmallestMaxMemoryBytes >> 20}mb, "
-            + "or 0 to use as much memory as the nodes allow");
+            + "or 0 for as much as the nodes allow");
 
     /// <summary>Reads <c>yes</c> or <c>no</c> as 1 or 0.</summary>
     public static ParsedSetting ParseSwitch(string text) => text.ToLowerInvariant() switch

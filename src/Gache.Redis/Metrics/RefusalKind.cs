@@ -41,7 +41,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
             ErrorKind.TooManySubscriptions),
         new("memory-full",
             "the limit of the data, of indexed keys or of an application is reached; /readyz shows which, and how to raise it. "
-            + "Delete keys, or give them a TTL. At a node's limit, you can also keep cold data on disk with --overflow, "
+            + "Delete keys, or give them a TTL. At the limit of --max-memory, you can also keep cold data on disk with --overflow, "
             + "or let --evict remove the keys of a cache",
             ErrorKind.MemoryFull),
         new("disk-full",

@@ -200,7 +200,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         !IsDataTightest
             ? $"writes are refused, because {DescribePinned()}. Reads and deletes still work. Delete keys, or raise --max-memory"
         : Data.SeparateBytes is { } bytes
-            ? $"writes are refused, because the data limit of {bytes} bytes is reached. The store uses {Data.UsedBytes} bytes. "
+            ? $"writes are refused, because the data limit of {bytes} bytes is reached. "
+                + $"The store uses {Data.UsedBytes} bytes, and its change history needs at least {LeastHistoryBytes} bytes. "
                 + "Reads and deletes still work. Delete keys, or raise --max-data"
             : $"writes are refused, because the memory limit of {MemoryBoundBytes} bytes is reached. "
                 + $"The store uses {Data.UsedBytes} bytes, and its change history needs at least {LeastHistoryBytes} bytes. "

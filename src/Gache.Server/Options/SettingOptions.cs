@@ -64,7 +64,6 @@ internal static class SettingOptions
 
     private static string? GiveOverflow(OptionsDraft draft, string text)
     {
-        if (ByteSize.TryParse(text, out long bytes) && bytes >= SmallestMaxMemoryBytes) return "to limit the data, use --max-data";
         CacheKeys? keys = CacheKeys.ParseOverflow(text, out string? error);
         return error ?? draft.Use(draft.Defaults with { Overflow = keys });
     }

@@ -21,6 +21,9 @@ public sealed class CacheKeys
     /// <summary>The <see cref="Policy"/> under which any key of database 0 may go.</summary>
     public const string AllKeysLru = "allkeys-lru";
 
+    /// <summary>A value of <c>--overflow</c> that reads as this size or more is meant as a limit, and not as a prefix.</summary>
+    private const long LeastMistakenBytes = 16 << 20;
+
     private const string AllKeysError = "to allow eviction of all keys in database 0, including locks and jobs, use db0";
     private const string VolatileError = $"use {VolatileLru}, which evicts keys that have an expiry, least recently used first";
     private const string SettingError =
@@ -103,6 +106,11 @@ public sealed class CacheKeys
         string word = TypedText.Clean(list).ToLowerInvariant();
         if (word is "true" or "yes" or "on" or "1" or "enabled") return All;
         if (word is "false" or "no" or "off" or "0" or "disabled") return null;
+        if (ByteSize.TryParse(word, out long bytes) && bytes >= LeastMistakenBytes)
+        {
+            error = "to limit the data, use --max-data";
+            return null;
+        }
 
         // As a list, a mistyped "false" would turn the option on.
         bool isWord = word is not "none" && word.All(char.IsAsciiLetter);
