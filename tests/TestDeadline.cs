@@ -61,7 +61,8 @@ internal sealed class TestDeadline(string? configFile) : XunitTestFramework(conf
             bool runsSideBySide = testMethod.Method.IsDefined(typeof(SideBySideAttribute));
             foreach (var fact in testMethod.FactAttributes.OfType<Xunit.FactAttribute>())
             {
-                if (fact.Timeout == 0) fact.Timeout = (int)For(fact.Explicit, environment).TotalMilliseconds;
+                bool isExplicit = fact.Explicit || Options.Contains("explicit"); // single rows of a theory may be explicit, too
+                if (fact.Timeout == 0) fact.Timeout = (int)For(isExplicit, environment).TotalMilliseconds;
                 if (fact.Explicit && !runsSideBySide) fact.DisableParallelization = true; // most of them measure
             }
 
