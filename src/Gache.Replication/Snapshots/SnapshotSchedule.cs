@@ -133,6 +133,7 @@ internal sealed class SnapshotSchedule
         ulong beyond = core.LastIndex % options.ChecksumEvery;
         bool needsLaterIndex = (shrinkage.NeedsSecond || IsWanted) && core.LastIndex == core.SnapshotIndex;
         if (!core.TakesProposals || (beyond == 0 && !needsLaterIndex)) return;
+        if (store.IsBehind) return; // each entry would delete a slice before the next write. Such entries come anyway, one by one
         if (core.LastIndex / options.ChecksumEvery != state.AppliedIndex / options.ChecksumEvery) return; // one is on its way already
         ulong count = Math.Min(options.ChecksumEvery - beyond, (ulong)options.MaxBatchEntries);
         for (ulong i = 0; i < count && core.TakesProposals; i++) core.Propose(Command.EncodeTime(state.Clock.Now()));

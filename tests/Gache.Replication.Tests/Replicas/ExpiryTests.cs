@@ -15,6 +15,25 @@ namespace Gache.Replication.Tests.Replicas;
 public sealed class ExpiryTests
 {
     [Fact]
+    public void A_snapshot_that_falls_due_does_not_put_the_rest_of_a_mass_expiry_before_other_writes()
+    {
+        const int Keys = 40_000;
+        using Room room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        foreach (int[] numbers in Enumerable.Range(0, Keys).Chunk(2_000))
+            room.Answered(leader.WritePipelineAsync([.. numbers.Select(static n => Set($"key{n}", TimeSpan.FromSeconds(20)))]));
+
+        room.Delay = static (_, _) => ReplicaOptions.Tick;
+        room.Until("the expiry begins", () => leader.Store.IsBehind, withinTicks: 3_000);
+        while (leader.Store.ExpiredKeys < Keys)
+        {
+            long before = leader.Store.ExpiredKeys;
+            room.Answered(leader.Replica.WriteAsync(Command.EncodeSet("large"u8, new byte[8_000])).AsTask());
+            Assert.InRange(leader.Store.ExpiredKeys - before, 0, Keys / 8);
+        }
+    }
+
+    [Fact]
     public void Without_writes_a_key_expires_at_most_100_ms_late_and_never_early()
     {
         using Room room = Room.OfVoters(3);
