@@ -68,7 +68,7 @@ public sealed partial class KeyValueStore
         if (isOfEffects ? !entry.HasEffects : kind == CommandKind.Time)
         {
             LoadExpired(now, ref loads);
-            loads.IsIncomplete |= HasDroppedItems || HasFlushedKeys || dueFields.NextAt <= now.StoreTime;
+            loads.IsIncomplete |= HasDroppedItems || HasFlushedKeys;
         }
         else if (kind is not (CommandKind.Calendar or CommandKind.Settings or CommandKind.Links))
         {
@@ -119,6 +119,7 @@ public sealed partial class KeyValueStore
         }
 
         loads = taken;
+        loads.IsIncomplete |= left < DeletedByATime; // some of these hashes may go with their keys first, and others take their turn
     }
 
     /// <summary>Loads a hash's head, and then its expired fields. Returns the least number of records that their deletion changes.</summary>
@@ -199,7 +200,11 @@ public sealed partial class KeyValueStore
     private BlockRecord? LoadChange(int tree, scoped ReadOnlySpan<byte> key, int bytes, bool replaces, ref Loads loads)
     {
         LoadOld(tree, key, ref loads);
-        return table.Blocks.Load(tree, key, ref loads, bytes, replaces);
+        BlockRecord? record = table.Blocks.Load(tree, key, ref loads, bytes, replaces);
+
+        // Apply first removes a key that is over, and a partial leaf does not suffice for that.
+        bool isOver = record is { } found && bytes != Removal && HasHiddenKeys && Trees.IsOfKeys(tree) && IsOver(tree, found);
+        return isOver ? table.Blocks.Load(tree, key, ref loads, Removal) : record;
     }
 
     /// <summary>Loads the leaves in which a snapshot and the backups keep the old form of a record.</summary>

@@ -36,7 +36,8 @@ internal sealed class ApplyLoads(StepState state, Backlog backlog, Receipts rece
         var loads = new Loads(isGuess: false);
         store.LoadDeletions(entry.Payload.Span, ref loads);
         DoubtOldLooks();
-        if (entry.Index > lookedIndex || entry.Index <= coldIndex) store.LoadChanges(entry.Payload.Span, ref loads);
+        bool mayBeCold = entry.Index > lookedIndex || entry.Index <= coldIndex || store.IsBehind; // its keys may have expired since
+        if (mayBeCold) store.LoadChanges(entry.Payload.Span, ref loads);
         receipts.Load(entry.Payload.Span, ref loads);
         if (next.Rounds.Await(loads) is not { } read)
             return loads.IsIncomplete || loads.IsCut || next.Rounds.AreOver ? ColdApply.InLoan : ColdApply.InStep;

@@ -14,6 +14,7 @@ internal sealed class ColdRequests(StepState state)
 
     private readonly List<(RoundOperation Request, PageJob Read, Action<RoundOperation> Resume)> parked = [];
     private readonly HashSet<PageJob> reads = [];
+    private long countedReads;
 
     /// <summary>The number of requests.</summary>
     public int Count => parked.Count;
@@ -27,7 +28,7 @@ internal sealed class ColdRequests(StepState state)
     /// <param name="resume">Gets the request then, in the step.</param>
     public void Add(RoundOperation request, PageJob read, Action<RoundOperation> resume)
     {
-        if (request.DiskWaits == 0) state.Counters.DiskWaits += request.Count;
+        if (request.DiskWaits == 0) CountWaits(request);
         request.DiskWaits += reads.Add(read) ? WeightOfOwnRead : 1;
         parked.Add((request, read, resume));
         if (!read.Await(state.Wake)) state.Wake();
@@ -60,5 +61,12 @@ internal sealed class ColdRequests(StepState state)
         }
 
         return null;
+    }
+
+    /// <summary>Counts no more commands than reads. The rest of a pipeline may come here again after each of its commands.</summary>
+    private void CountWaits(RoundOperation request)
+    {
+        state.Counters.DiskWaits += Math.Clamp(state.Store.Pager.ReadCount - countedReads, 1, Math.Max(1, request.Count));
+        countedReads = state.Store.Pager.ReadCount;
     }
 }

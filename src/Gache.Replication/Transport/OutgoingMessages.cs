@@ -1,3 +1,5 @@
+using Gache.Primitives;
+using Gache.Raft;
 using Gache.Raft.Messages;
 using Gache.Replication.Clocks;
 using Gache.Replication.Health;
@@ -13,6 +15,7 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
     internal const int MaxWaiting = 4_096;
 
     private readonly Queue<Message> waiting = new();
+    private readonly Dictionary<NodeId, CoreMessage> lastBeats = []; // the last heartbeat to each peer, or the last answer to one
 
     /// <summary>The store time that a leader's messages carry.</summary>
     public ulong StoreTimeMilliseconds { get; set; }
@@ -65,7 +68,23 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
         if (acceptance is not null) Send(acceptance);
     }
 
-    public void Clear() => waiting.Clear();
+    /// <summary>Sends the last heartbeats, or the last answer to one, once more. A network might do the same, so that is safe.</summary>
+    /// <remarks>A step that waits for the disk cannot run the core. This keeps the other members from beginning an election.</remarks>
+    public void RepeatBeats(RaftCore core)
+    {
+        foreach ((NodeId peer, CoreMessage beat) in lastBeats)
+        {
+            bool isOfRole = beat.Message.Kind == MessageKind.Heartbeat ? core.Role == Role.Leader : peer == core.Leader;
+            if (isOfRole && beat.Message.Term == core.Term && core.Configuration.Find(peer) is not null) transport.Send(beat);
+            else lastBeats.Remove(peer);
+        }
+    }
+
+    public void Clear()
+    {
+        waiting.Clear();
+        lastBeats.Clear();
+    }
 
     private static bool Supersedes(Message later, Message earlier) =>
         later.Kind == MessageKind.AppendAnswer && !later.IsRejected && later.To == earlier.To && later.Term == earlier.Term
@@ -76,7 +95,7 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
         counters.MessagesSent++;
         bool isAnswer = message.Kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
         bool isFromLeader = message.Kind is MessageKind.Append or MessageKind.Heartbeat or MessageKind.ReadIndexAnswer;
-        transport.Send(new CoreMessage
+        var sent = new CoreMessage
         {
             To = message.To, Message = message,
             StoreTimeMilliseconds = isFromLeader ? StoreTimeMilliseconds : 0,
@@ -89,6 +108,8 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
             MemberCondition = message.Kind == MessageKind.HeartbeatAnswer ? MemberCondition : default,
             Report = isAnswer ? Report : default,
             Clock = message.Kind == MessageKind.VoteAnswer ? clock.Report : default,
-        });
+        };
+        if (message.Kind is MessageKind.Heartbeat or MessageKind.HeartbeatAnswer) lastBeats[message.To] = sent;
+        transport.Send(sent);
     }
 }

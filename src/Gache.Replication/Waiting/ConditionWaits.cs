@@ -6,6 +6,7 @@ using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Paging;
 
 namespace Gache.Replication.Waiting;
 
@@ -74,7 +75,7 @@ internal sealed class ConditionWaits
 
         if (!isSettled || state.IsLoading) return; // until then it is unknown whether this very command was applied already
         if (store.Remembers(request.Command)) ProposeLast(request);
-        else See(key!);
+        else if (!TrySee(key!)) waiting.See(key!);
     }
 
     /// <summary>Checks whether a read can be answered. If not, the read waits.</summary>
@@ -128,7 +129,11 @@ internal sealed class ConditionWaits
 
         while (waiting.FirstUpTo(store.Revision) is { } reached) Continue((WaitingRead)reached);
         if (!waiting.AreAnyToSee) return false;
-        while (waiting.TakeToSee() is { } key) See(key);
+        List<WaitingKey>? cold = null;
+        while (waiting.TakeToSee() is { } key)
+            if (!TrySee(key)) (cold ??= []).Add(key);
+
+        cold?.ForEach(waiting.See);
         return true;
     }
 
@@ -262,6 +267,16 @@ internal sealed class ConditionWaits
         }
 
         waiting.SeeAll();
+    }
+
+    /// <summary>Returns false if the key is on disk. Its read begins then, and a step follows when that is done (P21).</summary>
+    private bool TrySee(WaitingKey key)
+    {
+        var loads = new Loads(isGuess: false);
+        if (store.Pager.IsInUse && key.Requests.Count > 0) store.LoadKey(key.Key, withValue: false, ref loads);
+        if (loads.Awaited is null) See(key);
+        else if (!loads.Awaited.Await(state.Wake)) state.Wake();
+        return loads.Awaited is null;
     }
 
     /// <summary>Looks at the requests that wait for a key, in order of arrival. Only one write is tried at a time, because its effect decides about

@@ -3,6 +3,7 @@ using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Requests;
 using Gache.Store.Effects;
+using Gache.Store.Paging;
 
 namespace Gache.Replication.Waiting;
 
@@ -214,7 +215,7 @@ public sealed class ItemWaits
         (ItemWait first, int index) = line.FindFirst();
         applied.Begin(state.Now);
         applied.BeginCommand(line.Slot, outdated: null);
-        long available = first.Available(applied, index);
+        long available = AvailableTo(first, index);
 
         // If the slot has left, the tries find its new owner.
         if (applied.EndCommand(out _) != CommandEnd.Done)
@@ -241,6 +242,20 @@ public sealed class ItemWaits
             wakeups.Add(next.Arrival, wakeupsByAge.AddLast(wakeup));
             foreach (ItemLine one in held) one.Wakeups++;
             line.Woken = (next, indexOfKey);
+        }
+    }
+
+    /// <summary>A key on disk counts as one item. The command's try reads it outside the step, and the line is checked again then.</summary>
+    private long AvailableTo(ItemWait wait, int index)
+    {
+        try
+        {
+            using PagerMode refusing = applied.RefuseColdData();
+            return wait.Available(applied, index);
+        }
+        catch (ColdDataException)
+        {
+            return 1;
         }
     }
 

@@ -1,7 +1,12 @@
 using System.Text;
+using Gache.Raft.Messages;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Replication.Tests.Node;
+using Gache.Replication.Transport;
+using Gache.Replication.Waiting;
 using Gache.Simulation.Files;
+using Gache.Store;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -239,6 +244,62 @@ public sealed class PagingTests
         Assert.Equal(0, room.Leader.Store.KeyCount);
     }
 
+    [Theory]
+    [InlineData(true, MessageKind.Heartbeat)]
+    [InlineData(false, MessageKind.HeartbeatAnswer)]
+    public void A_step_that_waits_for_many_reads_stays_heard(bool leads, MessageKind kind)
+    {
+        using Room room = Filled(voters: 3);
+        (Seat seat, ulong term) = (room.Seats.First(one => one.Leads == leads), room.Leader.Core.Term);
+        int beats = 0;
+        room.Sent = (from, sent) => beats += from == seat && sent is CoreMessage { Message: var beat } && beat.Kind == kind ? 1 : 0;
+
+        (long reads, int beatsMeanwhile) = room.Answered(seat.Replica.InspectAsync(store =>
+        {
+            (long readsBefore, int beatsBefore) = (store.Pager.BlockingReads, beats);
+            for (int job = 0; job < Jobs; job++) Assert.True(store.TryGet(KeyOf(job), out _));
+            return (store.Pager.BlockingReads - readsBefore, beats - beatsBefore);
+        }));
+        room.Tick(ElectionsTicks);
+
+        Assert.InRange(reads, 50, Jobs);
+        Assert.InRange(beatsMeanwhile, reads / 8, reads);
+        Assert.Equal(term, room.Leader.Core.Term);
+    }
+
+    [Fact]
+    public void The_cold_key_of_a_waiting_write_is_read_outside_the_step()
+    {
+        using Room room = Filled(voters: 3);
+        Seat leader = room.Leader;
+        byte[] key = KeyOf(ColdJobOf(leader));
+        var draft = new CommandDraft(CommandKind.Put, key.Length, 0, new WriteOptions { Condition = new() { MustNotExist = true } });
+        key.CopyTo(draft.Key);
+        draft.Seal();
+        long blockingReads = leader.Store.Pager.BlockingReads;
+
+        Task<WriteAnswer> waiting =
+            leader.Replica.WriteAsync(TestPermit.Instance, draft.Bytes, TimeSpan.FromMinutes(1), default, CancellationToken.None).AsTask();
+        room.Tick(10);
+
+        Assert.Equal((false, blockingReads), (waiting.IsCompleted, leader.Store.Pager.BlockingReads));
+        room.Answered(leader.Replica.WriteAsync(Command.EncodeDelete(key)).AsTask());
+        Assert.Equal(ApplyStatus.Done, room.Answered(waiting).Status);
+    }
+
+    [Fact]
+    public void A_blocked_command_with_a_cold_key_is_woken_without_a_read_in_the_step()
+    {
+        using Room room = Filled(voters: 3);
+        Seat leader = room.Leader;
+        (int job, long blockingReads) = (ColdJobOf(leader), leader.Store.Pager.BlockingReads);
+        var wait = new KeyWait(KeyOf(job));
+
+        Task<ItemWaitEnd> blocked = leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, wait, CancellationToken.None);
+
+        Assert.Equal((ItemWaitEnd.Woken, blockingReads), (room.Answered(blocked), leader.Store.Pager.BlockingReads));
+    }
+
     [Fact]
     public void A_restart_and_a_new_member_load_all_jobs_in_bounded_memory()
     {
@@ -296,4 +357,11 @@ public sealed class PagingTests
 
     private static async Task<bool> IsWrittenAsync(Seat seat, byte[] key) =>
         (await seat.Replica.WriteAsync(Command.EncodeSet(key, "done"u8)).ConfigureAwait(false)).Refusal is null;
+
+    private sealed class KeyWait(byte[] key) : ItemWait(arrival: 1, keyCount: 1, bytes: 1)
+    {
+        public override AwaitedKey KeyAt(int index) => new(key, default);
+
+        public override long Available(AppliedKeys applied, int index) => applied.Find(key).Value.Length;
+    }
 }

@@ -70,6 +70,24 @@ public sealed class ExpiryLoadsTests : IDisposable
         ExpireAll(() => store.Table.DueFields.RecordBytes == 0, writesOfEntry: 0);
     }
 
+    [Fact]
+    public void The_leaves_of_hot_keys_are_read_before_a_write_finds_them_expired()
+    {
+        Fill(Keys, n => keys.Put(KeyOf(n, tags: 1), Value, ExpiryIn(spread: 1, ExpiryKind.After)));
+        byte[][] hot = [.. Enumerable.Range(1, JoinedWrites.MaxCount).Select(static n => KeyOf(Keys - (40 * n), tags: 1))];
+        for (int read = 0; read < 4 * Keys; read++)
+        {
+            Assert.NotNull(store.Get(read % 4 == 0 ? KeyOf(dice.Next(Keys / 2), tags: 1) : hot[read / 4 % hot.Length]));
+            if (read % 100 == 0) EndStep();
+        }
+
+        (store.WaitsInApply, long blockingReads) = (false, store.Pager.BlockingReads);
+        Apply(Command.EncodeTime(Begin + 1), Begin + 1);
+        Apply(JoinedWrites.Encode([.. hot.Select(static key => Command.EncodeSet(key, "new"u8))]), Begin + 1);
+
+        Assert.Equal(blockingReads, store.Pager.BlockingReads);
+    }
+
     private static byte[] KeyOf(int number, int tags) => Encoding.ASCII.GetBytes($"{{{number % tags}}}{number:D6}");
 
     private Expiry ExpiryIn(int spread, ExpiryKind kind) =>
@@ -102,15 +120,20 @@ public sealed class ExpiryLoadsTests : IDisposable
             byte[] entry = writesOfEntry == 0
                 ? EffectsEntry.EncodeEmpty(new Moment(time, Today + time))
                 : JoinedWrites.Encode([.. Enumerable.Repeat(Command.EncodeSet("hot"u8, "x"u8), writesOfEntry)]);
-            Command.StampTime(entry, time);
-            for (var rounds = default(LoadRounds); rounds.Await(Load(entry)) is not null; EndStep()) disk.RunJobs();
-            disk.RunJobs(); // if the rounds are over, a loan waits for the reads of the last one
-            store.Apply(store.AppliedIndex + 1, entry);
-            EndStep();
+            Apply(entry, time);
         }
 
         Assert.InRange(store.Pager.ReadCount - reads, 1_000, long.MaxValue);
         Assert.Equal(0, store.Pager.BlockingReads - blockingReads);
+    }
+
+    private void Apply(byte[] entry, ulong time)
+    {
+        Command.StampTime(entry, time);
+        for (var rounds = default(LoadRounds); rounds.Await(Load(entry)) is not null; EndStep()) disk.RunJobs();
+        disk.RunJobs(); // if the rounds are over, a loan waits for the reads of the last one
+        store.Apply(store.AppliedIndex + 1, entry);
+        EndStep();
     }
 
     private Loads Load(byte[] entry)
