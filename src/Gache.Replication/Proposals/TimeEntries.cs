@@ -15,12 +15,14 @@ namespace Gache.Replication.Proposals;
 internal sealed class TimeEntries(StepState state, OverdueReads overdue)
 {
     private const long EveryTicks = 5; // twice as often as the promised delay requires, so that the commit has its time as well
+    private const long TicksAfterReads = 3; // a mass expiry on disk leaves the processors and the disk to clients half of the time
 
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private LoadRounds rounds;
     private ulong lastIndex;
     private long lastTick;
+    private long restTicks; // after the last entry, while more has expired
     private ulong lastDate;
     private ulong datedTerm; // the last term in which this leader has dealt with the dates that passed before it
     private ulong datedIndex; // the entry for that; 0 if none was needed
@@ -33,8 +35,8 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
     public bool IsDue => overdue.NeedEntry || (HasExpiries && MayFollowLast && MillisecondsToNext() == 0 && !AwaitsDisk());
 
     /// <summary>If more had expired at once than one entry deletes, the next entry follows as soon as the last one is applied.</summary>
-    private bool MayFollowLast =>
-        state.AppliedIndex >= lastIndex && ((store.IsBehind && !store.IsExportFarBehind) || state.Since(lastTick) >= EveryTicks);
+    private bool MayFollowLast => state.AppliedIndex >= lastIndex
+        && state.Since(lastTick) >= (store.IsBehind && !store.IsExportFarBehind ? restTicks : EveryTicks);
 
     private bool HasExpiries => store.NextDueMilliseconds != ulong.MaxValue || store.HasDates;
 
@@ -58,7 +60,7 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
     /// <summary>Proposes an entry, and returns its index. Call this only if the core takes proposals.</summary>
     public ulong Propose()
     {
-        (Moment now, rounds) = (state.Now, default);
+        (Moment now, restTicks, rounds) = (state.Now, rounds.HaveWaited ? TicksAfterReads : 0, default);
         bool sweepsFurther = store.HurriesDroppedItems;
         bool hasDate = store.HasDates && (!sweepsFurther || overdue.NeedEntry || store.NextDate <= now.Date);
         (lastTick, lastDate) = (state.NowTick, hasDate ? now.Date : 0);

@@ -11,6 +11,9 @@ public struct LoadRounds
     /// <summary>The read of the last round, while it is not done.</summary>
     public PageJob? Awaited { readonly get => field is { IsDone: false } ? field : null; private set; }
 
+    /// <summary>True if a round has had a read to wait for.</summary>
+    public readonly bool HaveWaited => count > 0;
+
     /// <summary>True if the work must go on, although some of its data is not in memory.</summary>
     public readonly bool AreOver => count > MaxRounds;
 
