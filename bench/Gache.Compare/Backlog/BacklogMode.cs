@@ -23,11 +23,13 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
     /// <summary>Runs the works, and prints their tables.</summary>
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
-        options.CheckWorks(["large", "sessions", "replay", "small"]);
+        options.CheckWorks(["large", "sessions", "lock", "restart", "replay", "small"]);
         using var watch = new ResourceWatch();
         var mode = new BacklogMode(bench, watch, stop);
         if (Wants("sessions")) await mode.CompareSessionsAsync(options).ConfigureAwait(false);
         if (Wants("large")) await mode.RunLargeAsync(options).ConfigureAwait(false);
+        if (Wants("lock")) await new HotLockMode(bench, watch, stop).RunAsync(options).ConfigureAwait(false);
+        if (Wants("restart")) await new QueueRestartMode(bench, watch, stop).RunAsync(options).ConfigureAwait(false);
         if (Wants("replay")) await new SmallKeysMode(bench, watch, stop).ReplayAsync(options).ConfigureAwait(false);
         if (Wants("small")) await new SmallKeysMode(bench, watch, stop).OperateAsync(options).ConfigureAwait(false);
 

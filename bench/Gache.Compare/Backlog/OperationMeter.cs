@@ -8,6 +8,9 @@ namespace Gache.Compare.Backlog;
 /// <summary>Starts nodes and tools, and notes the time, the memory and the disk space of each operation.</summary>
 internal sealed class OperationMeter(Workbench bench, ResourceWatch watch, CancellationToken stop)
 {
+    /// <summary>165 MiB. A node then plans for 220 MiB, which docs/sizing.md gives for <c>--max-memory 16MiB</c>.</summary>
+    public const string HeapLimit = "DOTNET_GCHeapHardLimit=A500000";
+
     private readonly string program = Workbench.Built("GACHE_COMPARE_NODE");
     private readonly string slowRead = Workbench.Built("GACHE_COMPARE_SLOW_READ");
 

@@ -16,9 +16,6 @@ internal sealed class SmallKeysMode(Workbench bench, ResourceWatch watch, Cancel
     private const string RootPassword = "root";
     private const string ShopPassword = "the-password-of-the-shop";
 
-    /// <summary>165 MiB. A node then plans for 220 MiB, which docs/sizing.md gives for its <c>--max-memory</c>.</summary>
-    private const string HeapLimit = "DOTNET_GCHeapHardLimit=A500000";
-
     private static readonly string[] Options = ["--max-memory", Invariant($"{MemoryBytes}"), "--requirepass", RootPassword];
     private static readonly string Value = new('v', ValueBytes);
 
@@ -115,7 +112,7 @@ internal sealed class SmallKeysMode(Workbench bench, ResourceWatch watch, Cancel
 
     private string Begin(CompareOptions options)
     {
-        bench.Launcher = [.. meter.Launcher, HeapLimit, $"GACHE_PASSWORD={RootPassword}"];
+        bench.Launcher = [.. meter.Launcher, OperationMeter.HeapLimit, $"GACHE_PASSWORD={RootPassword}"];
         bench.Http.DefaultRequestHeaders.Authorization = new("Bearer", RootPassword);
         return bench.Circumstances(options).Split(';')[0];
     }
