@@ -124,7 +124,6 @@ public sealed class SharedRequestTests
         await RunUntilAsync(() => node.Leader.Count == 1 + jobs); // their first tries, and a wait for each
 
         CommandOperation push = OperationOf($"RPUSH jobs {string.Join(' ', Enumerable.Range(1, jobs))}");
-        push.MakeCall();
         await runner.RunHereAsync(
             node.Shards[0], TestNode.Free, [push.Call!], ReadLevel.Linearizable, isLong: false, deadline: null,
             TestContext.Current.CancellationToken);
