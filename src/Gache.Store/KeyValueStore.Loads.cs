@@ -122,7 +122,7 @@ public sealed partial class KeyValueStore
         loads.IsIncomplete |= left < DeletedByATime; // some of these hashes may go with their keys first, and others take their turn
     }
 
-    /// <summary>Loads a hash's head, and then its expired fields. Returns the least number of records that their deletion changes.</summary>
+    /// <summary>Loads a hash's head, and then its expired fields. Returns the fewest records that their deletion changes.</summary>
     [SkipLocalsInit]
     private int LoadFields(int slot, ReadOnlySpan<byte> key, PassedTime now, int most, ref Loads loads)
     {

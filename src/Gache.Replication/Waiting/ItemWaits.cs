@@ -245,7 +245,7 @@ public sealed class ItemWaits
         }
     }
 
-    /// <summary>A key on disk counts as one item. The command's try reads it outside the step, and the line is checked again then.</summary>
+    /// <summary>A key on disk counts as one item. The try reads it outside the step, and the line is checked again then.</summary>
     private long AvailableTo(ItemWait wait, int index)
     {
         try
