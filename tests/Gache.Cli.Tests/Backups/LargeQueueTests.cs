@@ -97,7 +97,7 @@ public sealed class LargeQueueTests : IDisposable
 
         Assert.Equal(new PagerSizes().LeastFileBytes, scratchBytes);
         Assert.True(expected.AsSpan().SequenceEqual(snapshot));
-        Assert.Equal(0, ScratchBytes());
+        Assert.True(SpinWait.SpinUntil(() => !ScratchFiles().Any(), TimeSpan.FromSeconds(30))); // another thread frees it in pieces
     }
 
     [Fact]
@@ -165,9 +165,11 @@ public sealed class LargeQueueTests : IDisposable
     }
 
     /// <summary>A scratch file has no name, so only the process's open files show it.</summary>
-    private long ScratchBytes() => Directory.GetFileSystemEntries("/proc/self/fd").Sum(path =>
+    private IEnumerable<string> ScratchFiles() => Directory.GetFileSystemEntries("/proc/self/fd")
+        .Where(path => new FileInfo(path).LinkTarget?.StartsWith($"{folder}/gache-scratch-", StringComparison.Ordinal) is true);
+
+    private long ScratchBytes() => ScratchFiles().Sum(static path =>
     {
-        if (new FileInfo(path).LinkTarget?.StartsWith($"{folder}/gache-scratch-", StringComparison.Ordinal) is not true) return 0;
         using IFile file = RealFileSystem.Instance.Open(path);
         return file.Length;
     });
