@@ -128,13 +128,15 @@ internal sealed class ConditionWaits
         }
 
         while (waiting.FirstUpTo(store.Revision) is { } reached) Continue((WaitingRead)reached);
-        if (!waiting.AreAnyToSee) return false;
-        List<WaitingKey>? cold = null;
+        (bool hasSeen, List<WaitingKey>? cold) = (false, null);
         while (waiting.TakeToSee() is { } key)
-            if (!TrySee(key)) (cold ??= []).Add(key);
+        {
+            if (TrySee(key)) hasSeen = true;
+            else (cold ??= []).Add(key);
+        }
 
         cold?.ForEach(waiting.See);
-        return true;
+        return hasSeen;
     }
 
     /// <summary>Ends the requests whose wait has expired.</summary>

@@ -18,9 +18,6 @@ internal sealed class WaitingRequests(int maxRequests, long maxBytes)
     /// <summary>The number of waiting requests.</summary>
     public int Count => ends.Count;
 
-    /// <summary>True if the requests for some key must be looked at.</summary>
-    public bool AreAnyToSee => toSee.Count > 0;
-
     /// <summary>All waiting requests, in order of arrival.</summary>
     public IReadOnlyList<WaitingRequest> InOrder => [.. ends.Values.OrderBy(request => request.Number)];
 

@@ -276,12 +276,16 @@ public sealed class PagingTests
         var draft = new CommandDraft(CommandKind.Put, key.Length, 0, new WriteOptions { Condition = new() { MustNotExist = true } });
         key.CopyTo(draft.Key);
         draft.Seal();
-        long blockingReads = leader.Store.Pager.BlockingReads;
+        (leader.HoldsScratch, long blockingReads) = (true, leader.Store.Pager.BlockingReads);
+        room.Delay = static (_, _) => ReplicaOptions.Tick;
 
         Task<WriteAnswer> waiting =
             leader.Replica.WriteAsync(TestPermit.Instance, draft.Bytes, TimeSpan.FromMinutes(1), default, CancellationToken.None).AsTask();
+        Task<bool> read = HasAsync(leader, job: 0, ReadLevel.Linearizable); // the step must not spin while this waits for its round
         room.Tick(10);
+        leader.HoldsScratch = false;
 
+        Assert.True(room.Answered(read));
         Assert.Equal((false, blockingReads), (waiting.IsCompleted, leader.Store.Pager.BlockingReads));
         room.Answered(leader.Replica.WriteAsync(Command.EncodeDelete(key)).AsTask());
         Assert.Equal(ApplyStatus.Done, room.Answered(waiting).Status);

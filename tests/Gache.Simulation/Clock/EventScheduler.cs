@@ -8,8 +8,12 @@ namespace Gache.Simulation.Clock;
 /// </summary>
 public sealed class EventScheduler
 {
+    /// <summary>So many events at one moment mean that some code spins. The time would never go on.</summary>
+    private const long MaxEventsOfMoment = 1_000_000;
+
     private readonly PriorityQueue<SimulatedEvent, Moment> queue = new();
     private long nextSequence;
+    private long eventsBeforeMoment;
     private int thread; // on which events happen; 0 before the first one
     private volatile string? intruder; // code that scheduled an event from another thread
 
@@ -66,6 +70,8 @@ public sealed class EventScheduler
             queue.Dequeue();
             if (what.Sequence != moment.Sequence) continue; // cancelled or moved
             Invariant.Holds(moment.AtTicks >= NowTicks, $"an event of {moment.AtTicks} would happen at {NowTicks}");
+            if (moment.AtTicks > NowTicks) eventsBeforeMoment = EventCount;
+            Invariant.Holds(EventCount - eventsBeforeMoment < MaxEventsOfMoment, $"the time stands still at {Now}: some code spins");
             NowTicks = moment.AtTicks;
             EventCount++;
             what.Sequence = SimulatedEvent.NotScheduled;
@@ -74,7 +80,7 @@ public sealed class EventScheduler
             return what;
         }
 
-        NowTicks = Math.Max(NowTicks, untilTicks);
+        if (untilTicks > NowTicks) (NowTicks, eventsBeforeMoment) = (untilTicks, EventCount);
         return null;
     }
 
