@@ -81,7 +81,10 @@ internal sealed unsafe partial class BlockForest
 
     /// <summary>Returns the direction in which single searches pass the leaves of items, as at the end of a queue; 0 for none.</summary>
     private int StepAt(Block inner, int i) => !Trees.IsOfItems(inner.Slot) ? 0
-        : pager.Neighbors.Follow(inner[i].Link, i > 0 ? inner[i - 1].Link : 0, i + 1 < inner.Count ? inner[i + 1].Link : 0);
+        : pager.Neighbors.Follow(ColdUnitAt(inner, i), ColdUnitAt(inner, i - 1), ColdUnitAt(inner, i + 1));
+
+    private static long ColdUnitAt(Block inner, int i) =>
+        (uint)i < inner.Count && LeafLink.IsCold(inner[i].Link) ? LeafLink.PlaceOf(inner[i].Link).Unit : 0;
 
     private void ReadNeighbors(Block inner, int i, int step)
     {

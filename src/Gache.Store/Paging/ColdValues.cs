@@ -130,6 +130,8 @@ internal sealed unsafe class ColdValues(Pager pager, NativeLedger ledger)
 
     private static Place PlaceOf(ValueStub* stub) => new(stub->Unit, ValueStub.ValueOf(stub).Length);
 
+    private static long UnitOf(ValueStub* stub) => stub == null ? 0 : stub->Unit;
+
     private static bool MayDropBody(ValueStub* stub) => stub->Body != 0 && ValueStub.ValueOf(stub).Length > MaxStayingBytes;
 
     private void Install(ValueStub* stub)
@@ -156,7 +158,7 @@ internal sealed unsafe class ColdValues(Pager pager, NativeLedger ledger)
     /// <summary>Reads the next values, if the neighbor of this one was read a short time ago. A worker drains a queue so.</summary>
     private void ReadAhead(ValueStub* stub)
     {
-        int step = pager.Neighbors.Follow((nint)stub, (nint)stub->Older, (nint)stub->Newer);
+        int step = pager.Neighbors.Follow(stub->Unit, UnitOf(stub->Older), UnitOf(stub->Newer));
         var loads = new Loads(isGuess: true);
         for (int count = 0, bytes = 0; step != 0 && count < ValuesAhead && bytes < BytesAhead && !loads.IsCut; count++)
         {

@@ -5,14 +5,14 @@ internal sealed class Neighbors
 {
     private const int Count = 256;
 
-    private readonly Dictionary<nint, int> steps = [];
-    private readonly Queue<nint> oldestFirst = new();
+    private readonly Dictionary<long, int> steps = [];
+    private readonly Queue<long> oldestFirst = new();
 
     /// <summary>Notes a read. Returns 1 or -1 if it follows one of its neighbor in that direction, and otherwise 0.</summary>
-    /// <param name="own">Identifies what is read.</param>
-    /// <param name="before">Its neighbor on one side, or 0.</param>
-    /// <param name="behind">Its neighbor on the other side, or 0.</param>
-    public int Follow(nint own, nint before, nint behind)
+    /// <param name="own">The <see cref="Place.Unit"/> of what is read. An address would make two runs of a simulation differ.</param>
+    /// <param name="before">That of its neighbor on one side, or 0.</param>
+    /// <param name="behind">That of its neighbor on the other side, or 0.</param>
+    public int Follow(long own, long before, long behind)
     {
         int step = steps.GetValueOrDefault(own);
         if (step <= 0) Expect(before, -1);
@@ -20,7 +20,7 @@ internal sealed class Neighbors
         return step;
     }
 
-    private void Expect(nint next, int step)
+    private void Expect(long next, int step)
     {
         if (next == 0 || !steps.TryAdd(next, step)) return;
         oldestFirst.Enqueue(next);
