@@ -59,7 +59,7 @@ public class MixedSeedsTests
     [ThoroughFact]
     public void The_same_seed_gives_the_same_history()
     {
-        WorldOptions options = MixedWorld.Of(Most, seconds: 12);
+        WorldOptions options = MixedWorld.Of(Most | ColdValues, seconds: 12);
         WorldReport traced = PlayedSeeds.PlayTraced(1, options);
         Assert.Equal(new World(1, options).Run().ToString(), traced.ToString());
         Assert.Equal(traced.Trace, PlayedSeeds.PlayTraced(1, options).Trace);
