@@ -11,6 +11,9 @@ internal static class HyperLogLog
     /// <summary>The number of registers.</summary>
     public const int Registers = 1 << IndexBits;
 
+    /// <summary>The number of values that a register may have.</summary>
+    public const int Values = 64;
+
     private const int IndexBits = 14;
     private const int RunBits = 64 - IndexBits;
 
@@ -21,18 +24,25 @@ internal static class HyperLogLog
         return ((int)(hash % Registers), (byte)(1 + BitOperations.TrailingZeroCount((hash >> IndexBits) | (1ul << RunBits))));
     }
 
-    /// <summary>Estimates the number of elements, with Otmar Ertl's improved estimator. Each register is below 64.</summary>
+    /// <summary>Estimates the number of elements.</summary>
     /// <param name="registers">The registers. They are overwritten.</param>
     public static long Estimate(Span<byte> registers)
     {
-        const double Alpha = 0.721347520444481703680; // 1 / (2 ln 2)
-        Span<int> counts = stackalloc int[64];
+        Span<int> counts = stackalloc int[Values];
         counts.Clear();
 
         // Registers have few different values. A vector search for each is faster than one increment for each register.
         ReadOnlySpan<byte> rest = DropZeroBlocks(registers);
         for (int value = 0, left = rest.Length; left > 0; left -= counts[value++]) counts[value] = rest.Count((byte)value);
         counts[0] += Registers - rest.Length;
+        return Estimate(counts);
+    }
+
+    /// <summary>Estimates the number of elements, with Otmar Ertl's improved estimator.</summary>
+    /// <param name="counts">For each of the <see cref="Values"/>, the number of registers that have it.</param>
+    public static long Estimate(ReadOnlySpan<int> counts)
+    {
+        const double Alpha = 0.721347520444481703680; // 1 / (2 ln 2)
         double sum = Registers * Tau((Registers - counts[RunBits + 1]) / (double)Registers);
         for (int value = RunBits; value > 0; value--) sum = (sum + counts[value]) / 2;
         sum += Registers * Sigma(counts[0] / (double)Registers);

@@ -73,20 +73,22 @@ internal static class HyperLogLogCommands
         if (count is { } known) context.Reply.Number(known);
     }
 
-    [SkipLocalsInit]
     private static long? CountOne(CommandContext context, HyperLogLogValue value)
     {
         context.Keys.Spend(WorkOfPass); // also for a known count, so that the work depends on the state alone
+        long? count = value.IsDense ? CountDense(value) : value.EstimateSparse();
+        if (count is null) context.Fail(Corrupted);
+        return count;
+    }
+
+    [SkipLocalsInit]
+    private static long CountDense(HyperLogLogValue value)
+    {
         UInt128 hash = RecentCounts.HashOf(value);
         if (RecentCounts.Find(hash) is { } known) return known;
         Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
         registers.Clear();
-        if (!value.TryMergeInto(registers))
-        {
-            context.Fail(Corrupted);
-            return null;
-        }
-
+        value.TryMergeInto(registers); // only runs can be damaged
         long count = HyperLogLog.Estimate(registers);
         RecentCounts.Add(hash, count);
         return count;

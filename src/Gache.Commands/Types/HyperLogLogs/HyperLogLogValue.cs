@@ -65,17 +65,31 @@ internal readonly ref struct HyperLogLogValue
         }
 
         int index = 0;
-        for (int at = HeadBytes; at < bytes.Length; at++)
+        for (int at = HeadBytes; at < bytes.Length;)
         {
-            int code = bytes[at];
-            if (code is >= 0x40 and < 0x80 && ++at == bytes.Length) return false;
-            int end = index + 1 + (code >= 0x80 ? code & 3 : code >= 0x40 ? ((code & 63) << 8) | bytes[at] : code);
+            int end = index + ReadRun(ref at, out byte value);
             if (end > Registers) return false;
-            for (; code >= 0x80 && index < end; index++) registers[index] = Math.Max(registers[index], (byte)(1 + ((code >> 2) & 31)));
+            for (; value > 0 && index < end; index++) registers[index] = Math.Max(registers[index], value);
             index = end;
         }
 
         return index == Registers;
+    }
+
+    /// <summary>Estimates the number of elements of the sparse form, from its runs. Returns null if the value is damaged.</summary>
+    public long? EstimateSparse()
+    {
+        Span<int> counts = stackalloc int[Values];
+        counts.Clear();
+        int index = 0;
+        for (int at = HeadBytes; at < bytes.Length;)
+        {
+            int length = ReadRun(ref at, out byte value);
+            if ((index += length) > Registers) return null;
+            counts[value] += length;
+        }
+
+        return index == Registers ? Estimate(counts) : null;
     }
 
     /// <summary>Writes the value that replaces this one, with a stale count. It is sparse if it may be, and if that form fits.</summary>
@@ -119,6 +133,15 @@ internal readonly ref struct HyperLogLogValue
         }
 
         return registers.IsEmpty && to.Length <= MaxSparseBytes;
+    }
+
+    /// <summary>Reads a run of the sparse form, and returns its length. One that is cut off is longer than all registers.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int ReadRun(ref int at, out byte value)
+    {
+        int code = bytes[at++];
+        value = (byte)(code >= 0x80 ? 1 + ((code >> 2) & 31) : 0);
+        return 1 + (code >= 0x80 ? code & 3 : code < 0x40 ? code : at < bytes.Length ? ((code & 63) << 8) | bytes[at++] : Registers);
     }
 
     /// <summary>Returns the three bytes that hold four registers of the dense form.</summary>
