@@ -17,6 +17,8 @@ public static class Glob
     /// <summary>Returns true if a text matches the pattern. The time is at most proportional to the product of both lengths.</summary>
     public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase = false)
     {
+        if (pattern is [(byte)'*']) return true;
+
         // Most patterns are a prefix, a star and a suffix.
         int star = pattern.IndexOfAny(Special);
         if (ignoresCase || star < 0 || pattern[star] != '*' || pattern[(star + 1)..].ContainsAny(Special))

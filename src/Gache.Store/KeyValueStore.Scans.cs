@@ -15,6 +15,7 @@ namespace Gache.Store;
 public sealed partial class KeyValueStore
 {
     private const int CountedItemsOfWork = 32; // of a packed value; they take as long as packing one
+    private const int SlotsCheckedAhead = 512; // a short page passes few slots
 
     /// <summary>The cursors that scripts have got inside a slot. They are not replicated.</summary>
     public ScanCursors ScriptCursors => field ??= new();
@@ -46,7 +47,7 @@ public sealed partial class KeyValueStore
         (long lastWork, long lastLoaded) = (PackingWork + MaxPackingWork, Pager.LoadedBytes + WalkAhead.SliceBytes);
         int slot = query.From.Slot;
         ReadOnlySpan<byte> after = query.From.After.Span;
-        SlotSet? passed = query.PassesForeign ? new SlotSet() : null;
+        SlotSet? passed = null;
         int servedEnd = 0; // the slots from the present one up to this are known to be served
         if (Pager is { IsInUse: true, Refuses: false }) LoadScan(query, isGuess: true);
         try
@@ -55,13 +56,15 @@ public sealed partial class KeyValueStore
             {
                 if (slot >= servedEnd && !MayScan(slot, query.Without))
                 {
-                    if (passed is null) return Page(ScanEnd.NotServed, after);
-                    passed.Add(slot);
+                    if (!query.PassesForeign) return Page(ScanEnd.NotServed, after);
+                    (passed ??= new()).Add(slot);
                     continue;
                 }
 
                 if (firsts.SearchedBlocks >= ScanQuery.MaxBlocksOfPage || HasReadEnough()) return Page(ScanEnd.Bound, after);
-                if (slot >= servedEnd && query.Without is null) servedEnd = Math.Min(ownership.EndOfOwned(slot), query.LastSlot + 1);
+                if (slot >= servedEnd && query.Without is null)
+                    servedEnd = ownership.EndOfOwned(slot, Math.Min(slot + SlotsCheckedAhead, query.LastSlot + 1));
+
                 if (table.Blocks.NextFilled(slot, servedEnd) is var filled && filled > slot)
                 {
                     slot = filled - 1;
@@ -113,7 +116,8 @@ public sealed partial class KeyValueStore
         ScanPage Page(ScanEnd end, ReadOnlySpan<byte> behind)
         {
             ScanWork += firsts.SearchedBlocks;
-            return new ScanPage(keys, end, new ScanPosition(slot, behind.IsEmpty ? null : behind.ToArray())) { Passed = passed };
+            var next = new ScanPosition(slot, behind.IsEmpty ? null : behind.ToArray());
+            return new ScanPage(keys, end, next) { Passed = query.PassesForeign ? passed ?? SlotSet.None : null };
         }
     }
 

@@ -62,11 +62,11 @@ internal sealed class SlotOwnership
     public bool IsServed(int slot) => phases[slot].IsServed()
         || (Planted.Is(PlantedFault.HandedSlotServed) && phases[slot] == SlotPhase.Handed);
 
-    /// <summary>Returns the first slot from one on that is not <see cref="SlotPhase.Owned"/>, or the number of slots.</summary>
-    public int EndOfOwned(int slot)
+    /// <summary>Returns the first slot from one on that is not <see cref="SlotPhase.Owned"/>, or else the end.</summary>
+    public int EndOfOwned(int slot, int end)
     {
-        int owned = MemoryMarshal.AsBytes(phases.AsSpan(slot)).IndexOfAnyExcept((byte)SlotPhase.Owned);
-        return owned < 0 ? Slot.Count : slot + owned;
+        int owned = MemoryMarshal.AsBytes(phases.AsSpan(slot..end)).IndexOfAnyExcept((byte)SlotPhase.Owned);
+        return owned < 0 ? end : slot + owned;
     }
 
     /// <summary>Asks for the memory that <see cref="IsServed"/> reads.</summary>

@@ -14,6 +14,9 @@ public sealed class SlotSet : IEquatable<SlotSet>
     /// <summary>All 16,384 slots.</summary>
     public static SlotSet All { get; } = Of(0, Slot.Count - 1);
 
+    /// <summary>No slot. It must not be changed.</summary>
+    public static SlotSet None { get; } = new();
+
     /// <summary>The number of slots in the set.</summary>
     public int Count { get; private set; }
 
@@ -22,15 +25,8 @@ public sealed class SlotSet : IEquatable<SlotSet>
     {
         get
         {
-            int first = -1;
-            for (int slot = 0; slot <= Slot.Count; slot++)
-            {
-                bool isIn = slot < Slot.Count && Contains(slot);
-                if (isIn && first < 0) first = slot;
-                if (isIn || first < 0) continue;
-                yield return (first, slot - 1);
-                first = -1;
-            }
+            for (int first, end = 0; (first = Next(end, isIn: true)) < Slot.Count;)
+                yield return (first, (end = Next(first, isIn: false)) - 1);
         }
     }
 
@@ -221,6 +217,18 @@ public sealed class SlotSet : IEquatable<SlotSet>
         }
 
         return text.ToString();
+    }
+
+    /// <summary>Returns the first slot from one on that is in the set, or that is not. Without any, returns the number of slots.</summary>
+    private int Next(int slot, bool isIn)
+    {
+        for (; slot < Slot.Count; slot = (slot | 63) + 1)
+        {
+            ulong found = (isIn ? bits[slot >> 6] : ~bits[slot >> 6]) >> (slot & 63);
+            if (found != 0) return slot + BitOperations.TrailingZeroCount(found);
+        }
+
+        return Slot.Count;
     }
 
     private void Recount()
