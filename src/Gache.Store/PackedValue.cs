@@ -28,15 +28,13 @@ public ref struct PackedValue
     public PackedValue(ReadOnlySpan<byte> value)
     {
         if (value.Length <= HeadBytes || !value.StartsWith(Magic)) return;
-        for (int at = HeadBytes; at < value.Length; CheckedItems++)
-        {
-            if (value.Length - at < ItemHeadBytes) return;
-            uint length = BinaryPrimitives.ReadUInt32LittleEndian(value[at..]);
-            at += ItemHeadBytes;
-            if (length > value.Length - at) return;
-            at += (int)length;
-        }
+        ReadOnlySpan<byte> rest = value[HeadBytes..];
+        int items = 0;
+        for (; BinaryPrimitives.TryReadUInt32LittleEndian(rest, out uint length) && length <= rest.Length - ItemHeadBytes; items++)
+            rest = rest[(ItemHeadBytes + (int)length)..];
 
+        CheckedItems = items;
+        if (!rest.IsEmpty) return;
         var kind = (ValueKind)value[HeadBytes - 1];
         if (kind != ValueKind.List && (kind != ValueKind.Hash || CheckedItems % 2 != 0)) return;
         (Kind, Count) = (kind, CheckedItems);

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 using Gache.Primitives;
+using Gache.Store.Memory;
 
 namespace Gache.Store.Items;
 
@@ -149,9 +150,9 @@ public static class CompactFormat
         int newTo = from + moreTags + edit.Bytes.Length;
 
         // The bytes between the changed tags and the changed parts move, and so do those behind. Neither may overwrite the other.
-        if (moreTags < 0) buffer[behindTags..from].CopyTo(buffer[(behindTags + moreTags)..]);
-        if (newTo != to) buffer[to..length].CopyTo(buffer[newTo..]);
-        if (moreTags > 0) buffer[behindTags..from].CopyTo(buffer[(behindTags + moreTags)..]);
+        if (moreTags < 0) NearCopy.Move(buffer[behindTags..from], buffer[(behindTags + moreTags)..]);
+        if (newTo != to) NearCopy.Move(buffer[to..length], buffer[newTo..]);
+        if (moreTags > 0) NearCopy.Move(buffer[behindTags..from], buffer[(behindTags + moreTags)..]);
         edit.Tags.CopyTo(buffer[(HeadBytes + edit.First)..]);
         edit.Bytes.CopyTo(buffer[(from + moreTags)..]);
         BinaryPrimitives.WriteUInt16LittleEndian(buffer[1..], (ushort)(parts + moreTags));
@@ -161,7 +162,7 @@ public static class CompactFormat
     private static int ChangeWithOneTag(Span<byte> set, int length, in CompactEdit edit)
     {
         int each = LengthOf(set[HeadBytes]), from = HeadBytes + 1 + (edit.First * each), to = from + (edit.Removed * each);
-        set[to..length].CopyTo(set[(from + edit.Bytes.Length)..]);
+        NearCopy.Move(set[to..length], set[(from + edit.Bytes.Length)..]);
         edit.Bytes.CopyTo(set[from..]);
         BinaryPrimitives.WriteUInt16LittleEndian(set[1..], (ushort)(PartsIn(set) + edit.Tags.Length - edit.Removed));
         return length + edit.Bytes.Length - (to - from);
