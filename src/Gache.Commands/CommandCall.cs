@@ -34,37 +34,17 @@ public readonly record struct WatchedKey(ReadOnlyMemory<byte> Key, KeyVersion Ve
 public sealed class CommandCall
 {
     private readonly Invocation[] commands;
-    private readonly WatchedKey[] watched;
+    private WatchedKey[] watched;
+    private CallOptions options;
+    private bool hasOneKey;
 
     /// <summary>Creates the call.</summary>
     /// <param name="commands">The commands. Each has a function, and its script if it needs one.</param>
     /// <param name="watched">Watched keys; null for none.</param>
     public CommandCall(Invocation[] commands, WatchedKey[]? watched = null)
     {
-        int bytes = 0;
         (this.commands, this.watched) = (commands, watched ?? []);
-        (Slot, IsOnOneSlot, NamesOneSlot, IsReadOnly) = (-1, true, true, true);
-        foreach (Invocation command in commands)
-        {
-            (CommandRow row, RespArgs args) = command;
-            Arguments += args.Count;
-            Reach reach = row.ReachWith(args);
-            Publishes |= row is { Group: CommandGroup.Channels, IsWrite: true };
-            IsOnOneSlot &= reach != Reach.Shard;
-            IsReadOnly &= !row.IsWrite || (row.AccessWith(args) & KeyAccess.Write) == 0;
-            for (int i = 0; i < args.Count; i++) bytes += sizeof(uint) + args.LengthOf(i);
-            foreach (int i in row.Keys.In(args))
-                if (NamesOneSlot) Meet(command.KeyAt(i));
-        }
-
-        foreach (WatchedKey one in this.watched)
-        {
-            bytes += sizeof(uint) + one.Key.Length + (2 * sizeof(ulong));
-            Meet(one.Key);
-        }
-
-        (Bytes, IsOnOneSlot) = (bytes, IsOnOneSlot && NamesOneSlot);
-        if (Slot < 0 && commands is [var first, ..]) Slot = first.Row.SlotWithoutKeys?.Invoke(first) ?? first.Scope.Slot ?? 0;
+        Examine();
     }
 
     /// <summary>The commands.</summary>
@@ -77,22 +57,25 @@ public sealed class CommandCall
     public bool IsTransaction { get; init; }
 
     /// <summary>The options of the client's connection and node.</summary>
-    public required CallOptions Options { get; init; }
+    public required CallOptions Options { get => options; init => options = value; }
 
     /// <summary>The first stored key that the call names; empty if it names none.</summary>
     public ReadOnlyMemory<byte> FirstKey { get; private set; }
+
+    /// <summary>The <see cref="FirstKey"/> if the call names no other key and reaches nothing else; otherwise empty.</summary>
+    public ReadOnlyMemory<byte> OnlyKey => hasOneKey ? FirstKey : default;
 
     /// <summary>The slot of the first key. It chooses the shard.</summary>
     public int Slot { get; private set; }
 
     /// <summary>True if all keys of the call are surely in one slot.</summary>
-    public bool IsOnOneSlot { get; }
+    public bool IsOnOneSlot { get; private set; }
 
     /// <summary>True if the keys that the call names are in one slot. A script may reach others.</summary>
     public bool NamesOneSlot { get; private set; }
 
     /// <summary>True if no command changes keys.</summary>
-    public bool IsReadOnly { get; }
+    public bool IsReadOnly { get; private set; }
 
     /// <summary>True if each command only reads keys, or is a script. Only its run shows whether a script writes.</summary>
     /// <remarks>The other commands of the scripts' group are those that only nodes send, such as a part of a search.</remarks>
@@ -100,13 +83,13 @@ public sealed class CommandCall
         one.Row.Group == CommandGroup.Scripts ? one.Row.Script != ScriptArgument.None : one.Row.OnlyReadsKeys(one.Args));
 
     /// <summary>True if a command publishes a message. Scripts do not count.</summary>
-    public bool Publishes { get; }
+    public bool Publishes { get; private set; }
 
     /// <summary>The number of arguments of all commands, with their names.</summary>
-    public int Arguments { get; }
+    public int Arguments { get; private set; }
 
     /// <summary>The size of the call in bytes.</summary>
-    public int Bytes { get => field + (Options.Rights?.Bytes ?? 0); private init; }
+    public int Bytes { get => field + (Options.Rights?.Bytes ?? 0); private set; }
 
     /// <summary>How long the call has run, in its longest try. The wait for disks and other nodes does not count.</summary>
     public long RunMicroseconds { get; set; }
@@ -127,6 +110,23 @@ public sealed class CommandCall
         ReplyMerge.Ok => Options.SplitsMset && HasValidPairs(Commands[0].Args),
         _ => true,
     };
+
+    /// <summary>Drops what the call of a single command refers to. Only <see cref="Renew"/> may follow.</summary>
+    public void Forget()
+    {
+        (commands[0], options, FirstKey, Client) = (default, default, default, null);
+        if (watched.Length > 0) watched = [];
+    }
+
+    /// <summary>Gives a call another command after <see cref="Forget"/>. A new object would be in no cache of the processor.</summary>
+    public void Renew(in Invocation command, in CallOptions itsOptions, WatchedKey[]? itsWatched)
+    {
+        commands[0] = command;
+        options = itsOptions;
+        if (itsWatched is not null) watched = itsWatched;
+        (RunMicroseconds, HasRunAtFollower, NeedsLeader) = (0, false, false);
+        Examine();
+    }
 
     /// <summary>Returns a copy with another <see cref="CallOptions.Arrival"/>.</summary>
     public CommandCall WithArrival(long arrival) =>
@@ -160,7 +160,8 @@ public sealed class CommandCall
         for (int i = 0; i < commands.Length && !context.Keys.IsRefused; i++)
         {
             ref readonly Invocation command = ref commands[i];
-            (context.Keys, context.Script) = (context.Keys.In(command.Database), command.Script);
+            if (context.Keys.Database != command.Database) context.Keys = context.Keys.In(command.Database);
+            if (context.Script != command.Script) context.Script = command.Script;
             context.Stored.FreeReadData();
             (int errors, int from) = (context.Reply.Errors, context.Replies.Length);
             if (context.HasJson || !command.Row.NeedsJson) command.Row.Run!(context, command.Args);
@@ -173,6 +174,38 @@ public sealed class CommandCall
         context.EndCall();
         NeedsLeader |= context.NeedsLeader;
         return hasWatchedChanged || (!IsTransaction && HasWatchedChanged(context.Stored));
+    }
+
+    /// <summary>Finds the slot, the size and the kind of the call.</summary>
+    private void Examine()
+    {
+        (int bytes, int keys, bool reachesMore) = (0, watched.Length, false);
+        (Slot, IsOnOneSlot, NamesOneSlot, IsReadOnly, Publishes, Arguments) = (-1, true, true, true, false, 0);
+        foreach (ref readonly Invocation command in commands.AsSpan())
+        {
+            (CommandRow row, RespArgs args) = command;
+            Arguments += args.Count;
+            Publishes |= row is { Group: CommandGroup.Channels, IsWrite: true };
+            Reach reach = row.ReachWith(args);
+            IsOnOneSlot &= reach != Reach.Shard;
+            reachesMore |= reach != Reach.NamedKeys;
+            IsReadOnly &= !row.IsWrite || (row.AccessWith(args) & KeyAccess.Write) == 0;
+            for (int i = 0; i < args.Count; i++) bytes += sizeof(uint) + args.LengthOf(i);
+            foreach (int i in row.Keys.In(args))
+            {
+                keys++;
+                if (NamesOneSlot) Meet(command.KeyAt(i));
+            }
+        }
+
+        foreach (WatchedKey one in watched)
+        {
+            bytes += sizeof(uint) + one.Key.Length + (2 * sizeof(ulong));
+            Meet(one.Key);
+        }
+
+        (Bytes, IsOnOneSlot, hasOneKey) = (bytes, IsOnOneSlot && NamesOneSlot, keys == 1 && !reachesMore);
+        if (Slot < 0 && commands is [var first, ..]) Slot = first.Row.SlotWithoutKeys?.Invoke(first) ?? first.Scope.Slot ?? 0;
     }
 
     /// <summary>A wrong command stays whole. Otherwise one shard would refuse its part after another has written.</summary>

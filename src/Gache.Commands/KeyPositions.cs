@@ -50,7 +50,7 @@ public readonly record struct KeyPositions(int First, int Last, int Step)
 public readonly record struct KeyIndexes(int From, int End, int Step = 1, int Before = 0)
 {
     /// <summary>The number of keys.</summary>
-    public int Count => (Before > 0 ? 1 : 0) + (End > From ? (End - From + Step - 1) / Step : 0);
+    public int Count => (Before > 0 ? 1 : 0) + (End <= From ? 0 : Step == 1 ? End - From : (End - From + Step - 1) / Step);
 
     /// <summary>The index of the first key; 0 if there is none.</summary>
     public int First => Before > 0 ? Before : End > From ? From : 0;

@@ -43,6 +43,31 @@ public sealed class SharedEntryTests
         Assert.Equal(StateOf(alone), StateOf(shared));
     }
 
+    [Theory]
+    [InlineData(CommandGroup.Strings)]
+    [InlineData(CommandGroup.Hashes)]
+    [InlineData(CommandGroup.Lists)]
+    [InlineData(CommandGroup.Sets)]
+    [InlineData(CommandGroup.SortedSets)]
+    [InlineData(CommandGroup.Streams)]
+    [InlineData(CommandGroup.Json)]
+    public void Deferred_keys_change_no_reply_and_no_entry(CommandGroup group)
+    {
+        using TestKeys eager = new(), deferring = new();
+        CommandRow[] rows = [.. RandomLines.OnKeys.Where(row => row.Group == group || (row.Group == CommandGroup.Keys && row.IsWrite))];
+        var dice = new Random(1);
+        for (int round = 0; round < 1_500; round++)
+        {
+            (RespArgs, bool)[] commands =
+                [.. Enumerable.Range(0, dice.Next(1, 8)).Select(_ => (RandomLines.ArgsOf(RandomLines.Next(dice, rows)), dice.Next(8) == 0))];
+            Assert.Equal(eager.RunInOneEntry(commands, defersKeys: false), deferring.RunInOneEntry(commands));
+            Assert.Equal(eager.LastEntry, deferring.LastEntry);
+        }
+
+        Assert.InRange(deferring.Store.Revision, 100ul, ulong.MaxValue);
+        Assert.Equal(StateOf(eager), StateOf(deferring));
+    }
+
     [Fact]
     public void Item_that_keeps_its_value_gives_its_key_a_revision_and_is_not_logged()
     {

@@ -101,7 +101,7 @@ internal sealed class TestKeys : IDisposable
             Options = new(false, MaxValueBytes, MaxReplyBytes) { Rights = Rights },
         };
         keys.Begin(Now);
-        keys.BeginCommand(call.Slot, outdated: null);
+        keys.BeginCommand(call.Slot, outdated: null, call.OnlyKey);
         keys.Credit = Credit;
         call.Execute(new CommandContext(keys, reply) { Random = random, AllowsLongStrings = AllowsLongStrings });
         CommandEnd end = keys.EndCommand(out bool hasChanged);
@@ -115,7 +115,9 @@ internal sealed class TestKeys : IDisposable
     }
 
     /// <summary>Runs each command as a call of its own in one rehearsal, and refuses some. Returns the other replies.</summary>
-    public List<string> RunInOneEntry(IEnumerable<(RespArgs Args, bool IsRefused)> commands)
+    /// <param name="commands">The commands.</param>
+    /// <param name="defersKeys">False to let the rehearsal store each record at once.</param>
+    public List<string> RunInOneEntry(IEnumerable<(RespArgs Args, bool IsRefused)> commands, bool defersKeys = true)
     {
         var keys = new Rehearsal(Store, MaxEntryBytes) { WriteLimits = WriteLimits };
         List<string> replies = [];
@@ -124,13 +126,13 @@ internal sealed class TestKeys : IDisposable
         {
             var reply = ReplyBuffer.Unbudgeted(keys, MaxReplyBytes);
             var call = new CommandCall([InvocationOf(args)]) { Options = new(false, MaxValueBytes, MaxReplyBytes) };
-            keys.BeginCommand(call.Slot, outdated: null);
-            call.Execute(new CommandContext(keys, reply));
+            keys.BeginCommand(call.Slot, outdated: null, defersKeys ? call.OnlyKey : default);
+            call.Execute(new CommandContext(keys, reply) { Random = random });
             if (isRefused) keys.Refuse(CommandEnd.Failed);
             if (keys.EndCommand(out _) == CommandEnd.Done) replies.Add(Encoding.Latin1.GetString(reply.Written.Span));
         }
 
-        foreach (byte[] entry in keys.End()) Apply(entry);
+        foreach (byte[] entry in keys.End()) Apply(LastEntry = entry);
         return replies;
     }
 

@@ -17,6 +17,7 @@ namespace Gache.Node.Commands;
 internal sealed class CommandOperation() : ShardOperation(null!, null, default)
 {
     private ReadAnswer held;
+    private CommandCall? own; // of a single command; the next one uses it again
 
     /// <summary>The command; the default for a transaction.</summary>
     public Invocation Command => Call is { IsTransaction: false } call ? call.Commands[0] : default;
@@ -97,25 +98,26 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         return next;
     }
 
-    /// <summary>Makes this the operation of a single command.</summary>
+    /// <summary>Makes a new or forgotten object the operation of a single command.</summary>
     /// <param name="permit">The permit for the command.</param>
     /// <param name="command">The command.</param>
     /// <param name="options">The options of its connection.</param>
     /// <param name="watched">The watched keys among the command's keys; null for none.</param>
     public CommandOperation Begin(Permit permit, in Invocation command, in CallOptions options, WatchedKey[]? watched = null)
     {
-        Begin(permit, new CommandCall([command], watched) { Options = options });
+        if (own is null) own = new CommandCall([command], watched) { Options = options };
+        else own.Renew(command, options, watched);
+        Begin(permit, own);
 
         // Any other operation has no key for which its permit could be renewed. So it ends if any of the rights that it carries does (P13).
         if (command.Row.ReachOf is null && command.Row.Keys.In(command.Args) is { Count: 1 } keys) Key = command.Args[keys.First];
         return this;
     }
 
-    /// <summary>Makes this the operation of a call.</summary>
+    /// <summary>Makes a new or forgotten object the operation of a call.</summary>
     public CommandOperation Begin(Permit permit, CommandCall call)
     {
-        (Permit, Key) = (permit, default);
-        Retry(call);
+        (Permit, Call, Slot) = (permit, call, call.Slot);
         return this;
     }
 
@@ -181,6 +183,9 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     /// <summary>Forgets the command and its result, so that the object keeps no memory.</summary>
     public void Forget()
     {
+        if (Result.Kind == ShardResultKind.Replied && Call == own) own?.Forget();
+        else own = null; // a request that has failed may still refer to it
+
         Reopen();
         (Permit, Call, Key, Deadline, Turn) = (null!, null, default, null, default);
     }

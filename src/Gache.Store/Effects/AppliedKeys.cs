@@ -142,6 +142,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The slot that chose this shard for the present command.</summary>
     protected int FirstSlot { get; private set; }
 
+    /// <summary>The only key that the present command uses; empty if it may use several.</summary>
+    protected ReadOnlyMemory<byte> OnlyKey { get; private set; }
+
     /// <summary>The store.</summary>
     protected KeyValueStore Store => store;
 
@@ -184,10 +187,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>Begins a command. All its changes stay, or none.</summary>
     /// <param name="slot">The slot that chose this shard for the command.</param>
     /// <param name="outdated">Slots that this shard must not serve, although its log says so (P9); null for none.</param>
-    public virtual void BeginCommand(int slot, SlotSet? outdated)
+    /// <param name="onlyKey">The key of that slot if the command uses no other one; else empty. Such a command is cheaper.</param>
+    public virtual void BeginCommand(int slot, SlotSet? outdated, ReadOnlyMemory<byte> onlyKey = default)
     {
         (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
-        (linking, HoldsDates, Awaited, named) = (null, false, null, null);
+        (linking, HoldsDates, Awaited, named, OnlyKey) = (null, false, null, null, onlyKey);
         (guessedBefore, guessed, blockingReadsBefore) = (IsLong ? guessed : null, null, store.Pager.BlockingReads);
         maxWork = !IsLong ? MaxCommandWork : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         freesAtBytes = IsLong && store.Pager.IsInUse ? store.Pager.LoadedBytes + WalkAhead.SliceBytes : long.MaxValue;
@@ -268,7 +272,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <returns>How it ended. Unless it is done, it has changed nothing, and its reply is wrong.</returns>
     public virtual CommandEnd EndCommand(out bool hasChanged)
     {
-        hasChanged = false;
+        (hasChanged, OnlyKey) = (false, default);
         meter.EndCommand();
         return Verdict;
     }
@@ -484,7 +488,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <returns>False if the command is refused.</returns>
     protected bool TryReach(ReadOnlyMemory<byte> key, out int slot)
     {
-        slot = Slot.Of(key.Span);
+        slot = key.Equals(OnlyKey) && !key.IsEmpty ? FirstSlot : Slot.Of(key.Span); // the same memory, and not only the same bytes
         Spend(WorkOfKey);
         if (named is not null) LoadNextNamed();
         Reach(slot, slot, key.Span);
@@ -530,7 +534,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         ? meter.CheckLarge(limits, store.ResidentDataBytes, comingBytes)
         : meter.Check(limits, comingBytes + store.Pager.LoadedBytes - coldBefore.Bytes));
 
-    private StoredKey StateOf(int slot, ValueRef value)
+    private StoredKey StateOf(int slot, scoped in ValueRef value)
     {
         (KeyVersion version, CollectionHead? head) = (new KeyVersion(value.Revision, value.Due), value.Head);
         if (head is { HasExpiringFields: true } hash && FindExpired(slot, hash).Count is > 0 and long expired)

@@ -309,7 +309,7 @@ public sealed partial class Rehearsal
 
     /// <summary>Brings the record of a key up to date with its collection.</summary>
     [SkipLocalsInit]
-    private void Save(Collection collection)
+    private void Save(Collection collection, bool endsCommand = false)
     {
         if (!collection.IsUnsaved) return;
         collection.IsUnsaved = false;
@@ -318,10 +318,10 @@ public sealed partial class Rehearsal
         ReadOnlySpan<byte> head = compact is not null
             ? compact.Bytes
             : collection.Head.Write(collection.State, dues, stackalloc byte[CollectionHead.MaxBytes]);
-        if (!TryChange(collection.Slot, collection.Key, head.Length, edited: compact)) return;
-        if (!collection.Exists) table.Remove(collection.Slot, collection.Key.Span);
-        else if (!CollectionHead.IsOne(head)) Refuse(CommandEnd.Failed); // a fault of the command must not reach the log
-        else table.Set(collection.Slot, collection.Key.Span, KeyVersion.Pending, head, collection.Due, isHead: true);
+        if (collection.Exists && !CollectionHead.IsOne(head)) Refuse(CommandEnd.Failed); // a fault of the command must not reach the log
+        ushort flags = collection.Exists ? BlockRecord.HeadFlag : BlockRecord.AbsentFlag;
+        var record = new RecordDraft(collection.Key.Span, flags, KeyVersion.Pending, head, collection.Due);
+        TryStore(collection.Slot, collection.Key, record, compact, endsCommand: endsCommand);
     }
 
     private void Close(ReadOnlyMemory<byte> key)
@@ -332,10 +332,10 @@ public sealed partial class Rehearsal
         collection.IsClosed = true;
     }
 
-    private void CloseAll()
+    private void CloseAll(bool endsCommand = false)
     {
         foreach ((_, Collection? collection) in open.Entries)
-            if (collection is not null) Save(collection);
+            if (collection is not null) Save(collection, endsCommand);
 
         open.Clear();
     }

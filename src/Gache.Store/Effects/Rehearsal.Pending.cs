@@ -65,6 +65,7 @@ public sealed partial class Rehearsal
     {
         bool isRange = firstSlot != lastSlot;
         if (!isRange && SlowedSlots?.Contains(firstSlot) is true) Refuse(CommandEnd.AwaitsMove);
+        if (deferredKeys is { AreWaiting: true } && !key.SequenceEqual(OnlyKey.Span)) Refuse(CommandEnd.EntryFull); // its row is wrong
         bool mayMeetWrite = unsettled.Count > 0 && (isRange || unsettledSlots.Contains(firstSlot));
         if (mayMeetWrite && (key.IsEmpty || unsettled.Contains(XxHash3.HashToUInt64(key)))) Refuse(CommandEnd.EntryFull);
         restsOnChanges |= isAnySlotChanged && (isRange || areAllSlotsChanged || changedSlots[firstSlot]);

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
@@ -41,6 +42,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private readonly ByteWriter encodedSplice = new();
     private readonly ByteWriter messages = new(); // of the present command
     private readonly KeyMap<ChangedKey> changed = new(); // by the present command
+    private DeferredKeys? deferredKeys;
     private SnapshotCapture? capture;
     private SlotsCapture[] backups = [];
     private (int Undo, int Effects, int Changes) before; // the present command
@@ -140,9 +142,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public void NoteDroppedIndex(Scope scope, uint index) => droppedIndex = ((ulong)scope.Application << 32) | index;
 
     /// <inheritdoc/>
-    public override void BeginCommand(int slot, SlotSet? outdated)
+    public override void BeginCommand(int slot, SlotSet? outdated, ReadOnlyMemory<byte> onlyKey = default)
     {
-        base.BeginCommand(slot, outdated);
+        base.BeginCommand(slot, outdated, onlyKey);
+        deferredKeys?.StoreFor(onlyKey.Span); // before the command's own changes, so that its refusal leaves them
         usedCompactBuffers = 0;
         reachedSlots.Clear();
         (hasReachedRange, restsOnChanges, hasMetExpired, WaitsForIndexes) = (false, false, false, false);
@@ -207,13 +210,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <inheritdoc/>
-    public override StoredKey Find(ReadOnlyMemory<byte> key)
-    {
-        StoredKey found = base.Find(key);
-        return hasPadding && changed.Find(key).ValueBytes is { } length && length < found.Bytes.Length
-            ? new StoredKey(found.Version, found.Value[..length], found.ExpiresIn)
-            : found;
-    }
+    public override StoredKey Find(ReadOnlyMemory<byte> key) => hasPadding ? FindWithoutPadding(key) : base.Find(key);
 
     /// <inheritdoc/>
     public override bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead)
@@ -229,7 +226,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return;
         ulong due = DueOf(slot, key, expiry);
         Close(key);
-        if (TryChange(slot, key, valueBytes: null)) table.SetDue(slot, key.Span, due);
+        bool isDeferred = MayDefer(slot, key, out BlockRecord? old) && old is { } kept
+            && deferredKeys.TryAdd(slot, new(key.Span, (ushort)(kept.Flags & BlockRecord.HeadFlag), kept.Revision, kept.Tail, due));
+        if (TryChange(slot, key, valueBytes: null, deferredOld: isDeferred ? SizeOf(old) : null) && !isDeferred)
+            table.SetDue(slot, key.Span, due);
     }
 
     /// <inheritdoc/>
@@ -237,7 +237,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return false;
         tally.NoteRemoval();
-        return Clear(slot, key);
+        DropItemsOf(slot, key);
+        return TryStore(slot, key, new(key.Span, BlockRecord.AbsentFlag, KeyVersion.Pending, tail: default));
     }
 
     /// <inheritdoc/>
@@ -246,7 +247,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         try
         {
             using PagerMode refusing = RefuseColdData();
-            CloseAll();
+            CloseAll(endsCommand: true);
         }
         catch (ColdDataException cold)
         {
@@ -255,6 +256,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         }
 
         if (Verdict == CommandEnd.Done) WriteEffects();
+        deferredKeys?.EndCommand(IsRefused);
         if (Verdict != CommandEnd.Done)
         {
             if (mayFillGroup) DropParts();
@@ -298,6 +300,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <returns>The entries that must be proposed before any other: none, one, or a group.</returns>
     public byte[][] End()
     {
+        deferredKeys?.Clear();
         namedValues.Replace(receipts, table.Blocks);
         Deferred.Clear();
         UndoTo(0, willBeApplied: true);
@@ -327,7 +330,15 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         return !isOver;
     }
 
-    private static int SizeOf(BlockRecord record) => record.Length + record.OutsideBytes;
+    private StoredKey FindWithoutPadding(ReadOnlyMemory<byte> key)
+    {
+        StoredKey found = base.Find(key);
+        return changed.Find(key).ValueBytes is { } length && length < found.Bytes.Length
+            ? new StoredKey(found.Version, found.Value[..length], found.ExpiresIn)
+            : found;
+    }
+
+    private static int SizeOf(BlockRecord? record) => record is { } found ? found.Length + found.OutsideBytes : 0;
 
     /// <summary>Returns true if a key is flushed, or has expired by the time of the rehearsal.</summary>
     private bool IsOver(int slot, BlockRecord record) =>
@@ -356,7 +367,42 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         ulong revision = KeyVersion.Pending;
         if (Planted.Is(PlantedFault.RehearsedRevisionKept) && TryFind(slot, key, out BlockRecord old)) revision = old.Revision;
         DropItemsOf(slot, key);
-        if (TryChange(slot, key, value.Length, splice: SpliceOf(slot, key, value))) table.Set(slot, key.Span, revision, value, due);
+        TryStore(slot, key, new(key.Span, flags: 0, revision, value, due), splice: SpliceOf(slot, key, value));
+    }
+
+    /// <summary>Gives a key its record, or removes it for an absent one. Returns false if the command is refused.</summary>
+    /// <param name="slot">The slot of the key.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="record">The record. Its tail is the value, which may be large.</param>
+    /// <param name="edited">See <see cref="ChangedKey.Edited"/>.</param>
+    /// <param name="splice">See <see cref="ChangedKey.Splice"/>.</param>
+    /// <param name="endsCommand">True if the command holds no bytes of the store any more.</param>
+    private bool TryStore(
+        int slot, ReadOnlyMemory<byte> key, scoped in RecordDraft record, CompactItems? edited = null, ValueSplice? splice = null,
+        bool endsCommand = false)
+    {
+        bool isDeferred = MayDefer(slot, key, out BlockRecord? old, endsCommand) && deferredKeys.TryAdd(slot, record);
+        if (!TryChange(slot, key, record.Tail.Length, copiedBytes: null, edited, splice, isDeferred ? SizeOf(old) : null)) return false;
+        if (isDeferred) return true;
+        if ((record.Flags & BlockRecord.AbsentFlag) != 0) table.Remove(slot, key.Span);
+        else table.Set(slot, key.Span, record.Revision, record.Tail, record.Due, isHead: (record.Flags & BlockRecord.HeadFlag) != 0);
+        return true;
+    }
+
+    /// <summary>Returns true if the present command may leave a key's record as it is, and finds that record.</summary>
+    /// <remarks>
+    /// Limits count the table, notifications read it, and a leaf on disk would be needed later. A receipt may name a large value.
+    /// A command may go on reading the items of an old head, and a late change would move them.
+    /// </remarks>
+    [MemberNotNullWhen(true, nameof(deferredKeys))]
+    private bool MayDefer(int slot, ReadOnlyMemory<byte> key, out BlockRecord? old, bool endsCommand = false)
+    {
+        old = null;
+        if (OnlyKey.IsEmpty || IsLong || IsRefused || tally.IsOn || Events != KeyEvents.None || Store.Pager.IsInUse) return false;
+        deferredKeys ??= new(table, undo);
+        if (!table.Blocks.TryFind(slot, key.Span, out BlockRecord found)) return true;
+        old = found;
+        return !found.IsLarge && (endsCommand || !found.IsHead || CollectionHead.IsCompactIn(found.Tail));
     }
 
     private void PutStringRecord(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
@@ -379,10 +425,13 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>
-    /// <remarks>The length of the new value is null if only the expiry changes. The last length of each key is kept.</remarks>
+    /// <remarks>
+    /// The length of the new value is null if only the expiry changes. The last length of each key is kept.
+    /// A deferred change keeps no record yet, and gives the size of the old one.
+    /// </remarks>
     private bool TryChange(
         int slot, ReadOnlyMemory<byte> key, int? valueBytes, int? copiedBytes = null, CompactItems? edited = null,
-        ValueSplice? splice = null)
+        ValueSplice? splice = null, int? deferredOld = null)
     {
         Spend(WorkOfChange + (2L * (copiedBytes ?? valueBytes ?? 0)));
         if (Verdict != CommandEnd.Done) return false;
@@ -392,7 +441,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (changed.Count > known)
         {
             change.Slot = slot;
-            if (undo.Keep(slot, key.Span) is { } old)
+            if (deferredOld is { } oldBytes) change.OldBytes = oldBytes;
+            else if (undo.Keep(slot, key.Span) is { } old)
             {
                 change.OldBytes = SizeOf(old);
                 if (tally.IsOn) change.Old = CountedSizeOf(slot, old);
@@ -441,7 +491,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 table.Set(change.Slot, key.Span, wide.Revision, wide.Value[..change.ValueBytes.Value], wide.Due);
 
             growth -= change.OldBytes;
-            if (table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord now))
+            BlockRecord? deferred = deferredKeys?.Present; // of the command's only key
+            BlockRecord now = deferred.GetValueOrDefault();
+            if (deferred is null ? table.Blocks.TryFind(change.Slot, key.Span, out now) : !now.IsAbsent)
             {
                 (stores, growth) = (true, growth + SizeOf(now));
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;

@@ -20,9 +20,9 @@ public sealed class UnexpiringKeys(KeyValueStore store) : AppliedKeys(store)
     }
 
     /// <inheritdoc/>
-    public override void BeginCommand(int slot, SlotSet? outdated)
+    public override void BeginCommand(int slot, SlotSet? outdated, ReadOnlyMemory<byte> onlyKey = default)
     {
-        base.BeginCommand(slot, outdated);
+        base.BeginCommand(slot, outdated, onlyKey);
         Verdict = CommandEnd.Done;
     }
 
