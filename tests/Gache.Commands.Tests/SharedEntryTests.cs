@@ -58,8 +58,8 @@ public sealed class SharedEntryTests
         var dice = new Random(1);
         for (int round = 0; round < 1_500; round++)
         {
-            (RespArgs, bool)[] commands =
-                [.. Enumerable.Range(0, dice.Next(1, 8)).Select(_ => (RandomLines.ArgsOf(RandomLines.Next(dice, rows)), dice.Next(8) == 0))];
+            var commands = new (RespArgs, bool)[dice.Next(1, 8)];
+            for (int i = 0; i < commands.Length; i++) commands[i] = (RandomLines.ArgsOf(RandomLines.Next(dice, rows)), dice.Next(8) == 0);
             Assert.Equal(eager.RunInOneEntry(commands, defersKeys: false), deferring.RunInOneEntry(commands));
             Assert.Equal(eager.LastEntry, deferring.LastEntry);
         }

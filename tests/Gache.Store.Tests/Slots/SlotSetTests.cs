@@ -22,6 +22,8 @@ public sealed class SlotSetTests
         }
 
         Assert.Equal(expected, all.Slots);
+        IEnumerable<int> firsts = expected.Where(slot => !expected.Contains(slot - 1));
+        Assert.Equal(firsts.Zip(expected.Where(slot => !expected.Contains(slot + 1))), all.Ranges);
         Assert.Equal(Enumerable.Range(0, Slot.Count).Except(expected), all.Complement().Slots);
         Assert.Equal(Slot.Count - expected.Count, all.Complement().Count);
     }
