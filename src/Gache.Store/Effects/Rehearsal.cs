@@ -491,7 +491,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 table.Set(change.Slot, key.Span, wide.Revision, wide.Value[..change.ValueBytes.Value], wide.Due);
 
             growth -= change.OldBytes;
-            BlockRecord? deferred = deferredKeys?.Present; // of the command's only key
+            BlockRecord? deferred = changed.Count == 1 ? deferredKeys?.Present : null; // otherwise the search stores it
             BlockRecord now = deferred.GetValueOrDefault();
             if (deferred is null ? table.Blocks.TryFind(change.Slot, key.Span, out now) : !now.IsAbsent)
             {

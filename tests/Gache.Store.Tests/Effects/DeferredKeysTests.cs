@@ -80,6 +80,21 @@ public sealed class DeferredKeysTests : IDisposable
     }
 
     [Fact]
+    public void A_command_that_changes_more_than_its_only_key_logs_each_with_its_own_value()
+    {
+        Run(A, () =>
+        {
+            keys.Put(A, "1"u8, default);
+            keys.Put(B, "2"u8, default);
+        });
+        Apply();
+
+        keys.Begin(default);
+        Run(onlyKey: [], () => Assert.True(keys.Find(A).Value.SequenceEqual("1"u8) && keys.Find(B).Value.SequenceEqual("2"u8)));
+        Apply();
+    }
+
+    [Fact]
     public void More_records_than_the_buffer_holds_are_all_found()
     {
         byte[][] names = [.. Enumerable.Range(0, 1_000).Select(static i => Encoding.ASCII.GetBytes($"{{t}}{i}"))];
