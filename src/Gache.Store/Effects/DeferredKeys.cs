@@ -33,12 +33,18 @@ internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo)
 
     private Action StoringPresent => field ??= StorePresent;
 
-    /// <summary>Defers the present command's record, if it is small and there is space. It must have no other one.</summary>
-    public bool TryAdd(int slot, in RecordDraft draft)
+    /// <summary>Returns the place for a record; null if it is large, or if there is no space.</summary>
+    public int? FindPlace(int slot, in RecordDraft draft)
     {
-        if (draft.Key.Length > StoreLimits.MaxKeyBytes || draft.Key.Length + draft.Tail.Length > BlockRecord.InlineBytesMax) return false;
-        int place = PlaceOf(draft.Key), recordBytes = draft.LengthIn(slot, level: 0);
-        if (places[place] != 0 || length + BytesOf(recordBytes) > MaxBytes) return false;
+        if (draft.Key.Length > StoreLimits.MaxKeyBytes || draft.Key.Length + draft.Tail.Length > BlockRecord.InlineBytesMax) return null;
+        int place = PlaceOf(draft.Key);
+        return places[place] == 0 && length + BytesOf(draft.LengthIn(slot, level: 0)) <= MaxBytes ? place : null;
+    }
+
+    /// <summary>Defers the present command's only record, at the place that <see cref="FindPlace"/> has returned.</summary>
+    public void Add(int place, int slot, in RecordDraft draft)
+    {
+        int recordBytes = draft.LengthIn(slot, level: 0);
         present = HeadAt(length);
         *present = new Head((ushort)place, (ushort)slot, (ushort)recordBytes, IsWaiting: false);
         RecordOf(present).Write(draft, table.Blocks.LongKeys);
@@ -46,7 +52,6 @@ internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo)
         length += BytesOf(recordBytes);
         table.NoteDeferredChange();
         table.Blocks.BeforeKeys = StoringPresent;
-        return true;
     }
 
     /// <summary>Stores the record of one key for the next command, or all records if the key is empty.</summary>
@@ -110,8 +115,7 @@ internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo)
     {
         BlockRecord record = RecordOf(head);
         undo.Keep(head->Slot, record.Key);
-        if (record.IsAbsent) table.Remove(head->Slot, record.Key);
-        else table.Set(head->Slot, record.Key, record.Revision, record.Tail, record.Due, record.IsHead);
+        table.Store(head->Slot, new RecordDraft(record.Key, record.Flags, record.Revision, record.Tail, record.Due));
     }
 
     private record struct Head(ushort Place, ushort Slot, ushort Length, bool IsWaiting);

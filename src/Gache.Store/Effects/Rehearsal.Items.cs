@@ -83,7 +83,7 @@ public sealed partial class Rehearsal
         if (takesItems && !Planted.Is(PlantedFault.RenamedHeadDropped))
         {
             Close(source);
-            if (TryChange(slot, source, 0)) table.Remove(slot, source.Span);
+            RemoveAtOnce(slot, source);
         }
 
         if (Create(slot, target, head.Kind, due) is not { } to || !TryChange(to)) return;
@@ -268,7 +268,8 @@ public sealed partial class Rehearsal
 
     private Collection? Create(int slot, ReadOnlyMemory<byte> key, ValueKind kind, ulong due)
     {
-        Clear(slot, key);
+        DropItemsOf(slot, key);
+        RemoveAtOnce(slot, key);
         return IsRefused ? null : open.GetOrAdd(key) = new Collection(this, table, slot, key, kind, null) { Due = due };
     }
 
@@ -278,11 +279,10 @@ public sealed partial class Rehearsal
         (growth, changes) = (growth + bytes, changes + 1);
     }
 
-    /// <summary>Removes the record of a key, also an expired one, and drops its items. Returns false if there was none.</summary>
-    private bool Clear(int slot, ReadOnlyMemory<byte> key)
+    /// <summary>Removes a key's record, also an expired one. The command goes on with items, which a deferred change would move.</summary>
+    private void RemoveAtOnce(int slot, ReadOnlyMemory<byte> key)
     {
-        DropItemsOf(slot, key);
-        return table.Blocks.TryFind(slot, key.Span, out _) && TryChange(slot, key, 0) && table.Remove(slot, key.Span);
+        if (table.Blocks.TryFind(slot, key.Span, out _) && TryChange(slot, key, 0)) table.Remove(slot, key.Span);
     }
 
     private void DropItemsOf(int slot, ReadOnlyMemory<byte> key)

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
@@ -101,6 +100,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <inheritdoc/>
     public override bool IsFull =>
         base.IsFull || parts.Count > 0 || changes >= EnoughChanges || EntryBytes >= Math.Min(EnoughBytes, MaxEntryBytes / 2);
+
+    /// <summary>True if the present command may leave its key's record as it is.</summary>
+    /// <remarks>Limits and quotas count the table, notifications read it, and a leaf on disk would be needed later.</remarks>
+    private bool MayDefer => !OnlyKey.IsEmpty && !IsLong && !IsRefused && !tally.IsOn && Events == KeyEvents.None && !Store.Pager.IsInUse;
 
     private int EntryBytes => EffectsEntry.EmptyBytes + receipts.Length + effects.Length;
 
@@ -226,10 +229,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return;
         ulong due = DueOf(slot, key, expiry);
         Close(key);
-        bool isDeferred = MayDefer(slot, key, out BlockRecord? old) && old is { } kept
-            && deferredKeys.TryAdd(slot, new(key.Span, (ushort)(kept.Flags & BlockRecord.HeadFlag), kept.Revision, kept.Tail, due));
-        if (TryChange(slot, key, valueBytes: null, deferredOld: isDeferred ? SizeOf(old) : null) && !isDeferred)
-            table.SetDue(slot, key.Span, due);
+        int? deferredOld = MayDefer && table.Blocks.TryFind(slot, key.Span, out BlockRecord old)
+            ? Defer(slot, new(key.Span, (ushort)(old.Flags & BlockRecord.HeadFlag), old.Revision, old.Tail, due))
+            : null;
+        if (TryChange(slot, key, valueBytes: null, deferredOld: deferredOld) && deferredOld is null) table.SetDue(slot, key.Span, due);
     }
 
     /// <inheritdoc/>
@@ -338,7 +341,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             : found;
     }
 
-    private static int SizeOf(BlockRecord? record) => record is { } found ? found.Length + found.OutsideBytes : 0;
+    private static int SizeOf(BlockRecord record) => record.Length + record.OutsideBytes;
 
     /// <summary>Returns true if a key is flushed, or has expired by the time of the rehearsal.</summary>
     private bool IsOver(int slot, BlockRecord record) =>
@@ -381,28 +384,23 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         int slot, ReadOnlyMemory<byte> key, scoped in RecordDraft record, CompactItems? edited = null, ValueSplice? splice = null,
         bool endsCommand = false)
     {
-        bool isDeferred = MayDefer(slot, key, out BlockRecord? old, endsCommand) && deferredKeys.TryAdd(slot, record);
-        if (!TryChange(slot, key, record.Tail.Length, copiedBytes: null, edited, splice, isDeferred ? SizeOf(old) : null)) return false;
-        if (isDeferred) return true;
-        if ((record.Flags & BlockRecord.AbsentFlag) != 0) table.Remove(slot, key.Span);
-        else table.Set(slot, key.Span, record.Revision, record.Tail, record.Due, isHead: (record.Flags & BlockRecord.HeadFlag) != 0);
+        int? deferredOld = MayDefer ? Defer(slot, record, endsCommand) : null;
+        if (!TryChange(slot, key, record.Tail.Length, copiedBytes: null, edited, splice, deferredOld)) return false;
+        if (deferredOld is null) table.Store(slot, record);
         return true;
     }
 
-    /// <summary>Returns true if the present command may leave a key's record as it is, and finds that record.</summary>
+    /// <summary>Defers a record if it can. Returns the size of the old record then, and otherwise null.</summary>
     /// <remarks>
-    /// Limits count the table, notifications read it, and a leaf on disk would be needed later. A receipt may name a large value.
-    /// A command may go on reading the items of an old head, and a late change would move them.
+    /// A receipt may name a large value. A command may go on reading the items of an old head, and a late change would move them.
     /// </remarks>
-    [MemberNotNullWhen(true, nameof(deferredKeys))]
-    private bool MayDefer(int slot, ReadOnlyMemory<byte> key, out BlockRecord? old, bool endsCommand = false)
+    private int? Defer(int slot, scoped in RecordDraft record, bool endsCommand = false)
     {
-        old = null;
-        if (OnlyKey.IsEmpty || IsLong || IsRefused || tally.IsOn || Events != KeyEvents.None || Store.Pager.IsInUse) return false;
-        deferredKeys ??= new(table, undo);
-        if (!table.Blocks.TryFind(slot, key.Span, out BlockRecord found)) return true;
-        old = found;
-        return !found.IsLarge && (endsCommand || !found.IsHead || CollectionHead.IsCompactIn(found.Tail));
+        if ((deferredKeys ??= new(table, undo)).FindPlace(slot, record) is not { } place) return null;
+        bool exists = table.Blocks.TryFind(slot, record.Key, out BlockRecord old);
+        if (exists && (old.IsLarge || (old.IsHead && !endsCommand && !CollectionHead.IsCompactIn(old.Tail)))) return null;
+        deferredKeys.Add(place, slot, record);
+        return exists ? SizeOf(old) : 0;
     }
 
     private void PutStringRecord(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)

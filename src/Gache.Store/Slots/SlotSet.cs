@@ -35,11 +35,7 @@ public sealed class SlotSet : IEquatable<SlotSet>
     {
         get
         {
-            for (int slot = 0; slot < Slot.Count; slot++)
-            {
-                if (Contains(slot)) yield return slot;
-                else if (bits[slot >> 6] == 0) slot |= 63;
-            }
+            for (int slot = Next(0, isIn: true); slot < Slot.Count; slot = Next(slot + 1, isIn: true)) yield return slot;
         }
     }
 
