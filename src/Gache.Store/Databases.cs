@@ -95,6 +95,10 @@ public static class Databases
         : database < Count ? (byte[])[.. Prefixes[database], .. name.Span]
         : WideKeyOf(database, name.Span);
 
+    /// <summary>Returns true if a key is the one that the store has for a name. The database must not be 0.</summary>
+    internal static bool IsKeyOf(int database, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key) =>
+        key.Length == PrefixBytesOf(database) + name.Length && key.EndsWith(name) && Of(key) == database;
+
     /// <summary>Returns the slot of a name's key.</summary>
     public static int SlotOf(int database, ReadOnlyMemory<byte> name) =>
         SlotOfApplication(database / Count) ?? Slot.Of(KeyOf(database, name).Span);

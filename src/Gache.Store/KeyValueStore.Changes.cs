@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
@@ -47,6 +48,7 @@ public sealed partial class KeyValueStore
         foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
     }
 
+    [SkipLocalsInit]
     private void TellHead(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (observers is null) return;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
@@ -45,6 +46,7 @@ public sealed partial class KeyValueStore
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
 
+    [SkipLocalsInit]
     private void ApplyEffect(int slot, in KeyEffect effect, bool isReplaced)
     {
         Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} changes slot {slot}, which this shard does not serve");
@@ -79,6 +81,7 @@ public sealed partial class KeyValueStore
         Tell(KeyChangeKind.Message, slot, key, message);
     }
 
+    [SkipLocalsInit]
     private void ApplyToItems(int slot, in KeyEffect effect)
     {
         if (effect.Kind == EffectKind.PutItem) PutItem(slot, effect.Key, effect.Value);
@@ -91,6 +94,7 @@ public sealed partial class KeyValueStore
     }
 
     /// <summary>Changes a key. If that ends a collection, an effect of its own has dropped the items.</summary>
+    [SkipLocalsInit]
     private void ApplyToKey(int slot, in KeyEffect effect)
     {
         if (HasHiddenKeys) ExpireIfOver(slot, effect.Key, deletesFields: false);

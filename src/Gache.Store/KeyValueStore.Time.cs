@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
@@ -204,20 +205,24 @@ public sealed partial class KeyValueStore
         table.Flushed.Contains(slot, record) || (record.MayExpire && HasPassed(slot, record));
 
     private bool HasPassed(int slot, BlockRecord record) =>
-        IsOver(slot, record.Due) || (FieldDues.Of(record) is { Exist: true } fields && fields.AreAllOver(PassedIn(slot)));
+        IsOver(slot, record.Due) || (record.HasExpiringFields && AreFieldsOver(slot, record));
+
+    [MethodImpl(MethodImplOptions.NoInlining)] // each search would clear its variables
+    private bool AreFieldsOver(int slot, BlockRecord record) =>
+        FieldDues.Parse(record.Value) is { Exist: true } fields && fields.AreAllOver(PassedIn(slot));
 
     private bool IsOver(int slot, ulong dueAt) => dueAt != 0 && PassedIn(
         slot, new Moment(time.Applied + (Planted.Is(PlantedFault.ExpiredEarly) ? PlantedEarly : 0), clocks.PassedDate)).Ends(dueAt);
 
     /// <summary>Returns true if a key is gone for readers. Otherwise notes its expiry for <see cref="HasFoundOverdue"/>.</summary>
-    private bool IsHidden(int slot, BlockRecord record) => (record.MayExpire || HasFlushedKeys) && IsOverOrNote(slot, record);
+    private bool IsHidden(int slot, BlockRecord record) =>
+        (record.Expires || record.HasExpiringFields || HasFlushedKeys) && IsOverOrNote(slot, record);
 
     private bool IsOverOrNote(int slot, BlockRecord record)
     {
         if (IsOver(slot, record)) return true;
         NoteFound(slot, record.Due);
-        if (FieldDues.Of(record) is not { Exist: true } fields) return false;
-        NoteFound(slot, fields.Last);
+        if (record.HasExpiringFields) NoteFound(slot, FieldDues.Parse(record.Value).Last);
         return false;
     }
 

@@ -62,6 +62,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private GuessedKeys? guessedBefore; // by the first run of the present long command
     private long blockingReadsBefore; // the present command
     private bool awaitsValue;
+    private bool hasReachedOnlyKey; // the present command
     private long nextCheck;
     private SlotSet? without;
     private long work;
@@ -142,9 +143,6 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The slot that chose this shard for the present command.</summary>
     protected int FirstSlot { get; private set; }
 
-    /// <summary>The only key that the present command uses; empty if it may use several.</summary>
-    protected ReadOnlyMemory<byte> OnlyKey { get; private set; }
-
     /// <summary>The store.</summary>
     protected KeyValueStore Store => store;
 
@@ -190,9 +188,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <param name="onlyKey">The key of that slot if the command uses no other one; else empty. Such a command is cheaper.</param>
     public virtual void BeginCommand(int slot, SlotSet? outdated, ReadOnlyMemory<byte> onlyKey = default)
     {
-        (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
+        (FirstSlot, workBefore, SpansSlots, ShowsHeldDate, hasReachedOnlyKey) = (slot, work, false, false, false);
+        if (!ReferenceEquals(without, outdated)) without = outdated;
         (linking, HoldsDates, Awaited, named, OnlyKey) = (null, false, null, null, onlyKey);
-        (guessedBefore, guessed, blockingReadsBefore) = (IsLong ? guessed : null, null, store.Pager.BlockingReads);
+        if (guessed is not null || guessedBefore is not null) (guessedBefore, guessed) = (IsLong ? guessed : null, null);
+        blockingReadsBefore = store.Pager.BlockingReads;
         maxWork = !IsLong ? MaxCommandWork : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         freesAtBytes = IsLong && store.Pager.IsInUse ? store.Pager.LoadedBytes + WalkAhead.SliceBytes : long.MaxValue;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
@@ -281,8 +281,12 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public override ulong NextMicrosecond() => store.ScriptClock.Next(Now);
 
     /// <inheritdoc/>
-    public override StoredKey Find(ReadOnlyMemory<byte> key) =>
-        TryReach(key, out int slot) && TryFind(slot, key, out BlockRecord record) ? StateOf(slot, new(record, store.Ledger)) : default;
+    public override StoredKey Find(ReadOnlyMemory<byte> key)
+    {
+        if (!TryReach(key, out int slot) || !TryFind(slot, key, out BlockRecord record)) return default;
+        if (record.IsHead) return StateOfHead(slot, record);
+        return new StoredKey(this, slot, new KeyVersion(record.Revision, record.Due), new StoredBytes(record));
+    }
 
     /// <inheritdoc/>
     public override KeyVersion Watch(ReadOnlyMemory<byte> key) =>
@@ -327,10 +331,16 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         headless = default;
         if (kind == ValueKind.Json || !TryReach(key, out int slot)) return null; // a document has no items
-        if (!TryFind(slot, key, out BlockRecord record)) return new Collection(this, store.Table, slot, key, kind, null);
-        if (!record.IsHead) headless = new StoredBytes(record);
-        bool fits = record.IsHead && CollectionHead.KindOf(record.Value) == kind && !StringRecord.Is(record.Value);
-        return fits ? new Collection(this, store.Table, slot, key, kind, record) : null;
+        if (!TryFind(slot, key, out BlockRecord record)) return new Collection(this, store.Table, slot, key, kind, head: default);
+        if (!record.IsHead)
+        {
+            headless = new StoredBytes(record);
+            return null;
+        }
+
+        ReadOnlySpan<byte> head = record.Value;
+        bool fits = CollectionHead.KindOf(head) == kind && !StringRecord.Is(head);
+        return fits ? new Collection(this, store.Table, slot, key, kind, head) { Due = record.Due } : null;
     }
 
     /// <inheritdoc/>
@@ -454,6 +464,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return store.FindExpired(slot, head, PassedIn(slot));
     }
 
+    /// <summary>Returns the milliseconds until an expiry time of a slot, as the present command sees them.</summary>
+    internal ulong TimeLeft(int slot, ulong due) => store.Remaining(slot, due, Shown);
+
     /// <summary>Returns an expiry time of a slot as a date or a time to live.</summary>
     internal Expiry ExpiryOf(int slot, ulong due) => due == 0 ? Expiry.Never : Expiry.Of(due, store.Remaining(slot, due, Now));
 
@@ -488,14 +501,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <returns>False if the command is refused.</returns>
     protected bool TryReach(ReadOnlyMemory<byte> key, out int slot)
     {
-        slot = key.Equals(OnlyKey) && !key.IsEmpty ? FirstSlot : Slot.Of(key.Span); // the same memory, and not only the same bytes
         Spend(WorkOfKey);
-        if (named is not null) LoadNextNamed();
-        Reach(slot, slot, key.Span);
-        if (slot == FirstSlot) return Verdict == CommandEnd.Done;
-        SpansSlots = true;
-        if (!IsServed(slot)) RefuseFor(slot);
-        Link(slot, key.Span);
+        bool isOnly = key.Equals(OnlyKey) && !key.IsEmpty; // the same memory, and not only the same bytes
+        slot = isOnly && hasReachedOnlyKey ? FirstSlot : ReachKey(key.Span, isOnly);
         return Verdict == CommandEnd.Done;
     }
 
@@ -505,6 +513,20 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         var loads = new Loads(isGuess: true);
         store.LoadKey(key, withValue: false, ref loads);
         return !loads.IsCut;
+    }
+
+    /// <summary>Notes the use of a key, and returns its slot.</summary>
+    private int ReachKey(ReadOnlySpan<byte> key, bool isOnly)
+    {
+        int slot = isOnly ? FirstSlot : Slot.Of(key);
+        hasReachedOnlyKey |= isOnly;
+        if (named is not null) LoadNextNamed();
+        Reach(slot, slot, key);
+        if (slot == FirstSlot) return slot;
+        SpansSlots = true;
+        if (!IsServed(slot)) RefuseFor(slot);
+        Link(slot, key);
+        return slot;
     }
 
     private void LoadNextNamed()
@@ -534,14 +556,15 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         ? meter.CheckLarge(limits, store.ResidentDataBytes, comingBytes)
         : meter.Check(limits, comingBytes + store.Pager.LoadedBytes - coldBefore.Bytes));
 
-    private StoredKey StateOf(int slot, scoped in ValueRef value)
+    [MethodImpl(MethodImplOptions.NoInlining)] // each search would clear its variables
+    private StoredKey StateOfHead(int slot, BlockRecord record)
     {
-        (KeyVersion version, CollectionHead? head) = (new KeyVersion(value.Revision, value.Due), value.Head);
-        if (head is { HasExpiringFields: true } hash && FindExpired(slot, hash).Count is > 0 and long expired)
-            (version, head) = (version.After(expired), hash with { Count = hash.Count - expired });
+        var value = new ValueRef(record, store.Ledger);
+        (KeyVersion version, CollectionHead head) = (new KeyVersion(value.Revision, value.Due), value.Head!.Value);
+        if (head.HasExpiringFields && FindExpired(slot, head).Count is > 0 and long expired)
+            (version, head) = (version.After(expired), head with { Count = head.Count - expired });
 
-        ulong? expiresIn = value.Expires ? store.Remaining(slot, value.Due, Shown) : null;
-        return new(version, default, expiresIn) { Bytes = value.Value, Head = head, Document = value.Document };
+        return new(this, slot, version, value.Value, head, value.Document);
     }
 
     private void RefuseFor(int slot) =>

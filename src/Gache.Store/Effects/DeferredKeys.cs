@@ -33,7 +33,7 @@ internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo)
 
     private Action StoringPresent => field ??= StorePresent;
 
-    /// <summary>Returns the place for a record; null if it is large, or if there is no space.</summary>
+    /// <summary>Returns the place for a record; null if it is large, if its place is taken, or if there is no space.</summary>
     public int? FindPlace(int slot, in RecordDraft draft)
     {
         if (draft.Key.Length > StoreLimits.MaxKeyBytes || draft.Key.Length + draft.Tail.Length > BlockRecord.InlineBytesMax) return null;

@@ -50,7 +50,7 @@ internal sealed class KeyMap<T>
     {
         if (Count > ComparedKeys) return index.TryGetValue(key, out int at) ? at : -1;
         for (int i = 0; i < Count; i++)
-            if (entries[i].Key.Span.SequenceEqual(key.Span)) return i;
+            if (entries[i].Key.Equals(key) || entries[i].Key.Span.SequenceEqual(key.Span)) return i;
 
         return -1;
     }

@@ -49,6 +49,13 @@ public abstract class Keyspace
     /// <summary>The work that the present command may still do (see <see cref="Spend"/>).</summary>
     public abstract long WorkLeft { get; }
 
+    /// <summary>The only key that the present command uses; empty if it may use several.</summary>
+    protected ReadOnlyMemory<byte> OnlyKey { get; private protected set; }
+
+    /// <summary>Does <see cref="Databases.KeyOf"/>. Returns the memory of the only key itself, whose slot is known.</summary>
+    public ReadOnlyMemory<byte> KeyOf(int database, ReadOnlyMemory<byte> name) =>
+        database != 0 && Databases.IsKeyOf(database, name.Span, OnlyKey.Span) ? OnlyKey : Databases.KeyOf(database, name);
+
     /// <summary>Refuses the present command. The first reason counts.</summary>
     public void Refuse(CommandEnd why)
     {
@@ -219,34 +226,51 @@ public abstract class Keyspace
 }
 
 /// <summary>The state of a key. The default is a key that does not exist.</summary>
-/// <param name="version">The version of the key.</param>
-/// <param name="value">Its value.</param>
-/// <param name="expiresIn">The milliseconds until it expires; null if it never does.</param>
-public readonly ref struct StoredKey(KeyVersion version, ReadOnlySpan<byte> value, ulong? expiresIn)
+public readonly ref struct StoredKey
 {
+    private readonly AppliedKeys? keys;
+    private readonly int slot;
+    private readonly bool hasHead, isDocument;
+    private readonly StoredBytes content; // the value or the document. A larger struct would be copied by a call
+    private readonly CollectionHead head;
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal StoredKey(AppliedKeys keys, int slot, KeyVersion version, StoredBytes value)
+    {
+        (this.keys, this.slot, Version) = (keys, slot, version);
+        content = value;
+    }
+
+    internal StoredKey(AppliedKeys keys, int slot, KeyVersion version, StoredBytes value, CollectionHead head, ReadOnlySpan<byte> document)
+        : this(keys, slot, version, document.IsEmpty ? value : new(document)) =>
+        (this.head, hasHead, isDocument) = (head, true, !document.IsEmpty);
+
     /// <summary>True if the key exists.</summary>
     public bool Exists => Version.Revision != 0;
 
     /// <summary>The version of the key.</summary>
-    public KeyVersion Version { get; } = version;
+    public KeyVersion Version { get; }
 
     /// <summary>The value; empty if the key does not exist, or has items or a document. A cold one is read from disk.</summary>
     public ReadOnlySpan<byte> Value => Bytes.Span;
 
     /// <summary>The same bytes, without a read from disk.</summary>
-    public StoredBytes Bytes { get; init; } = new(value);
+    public StoredBytes Bytes => isDocument ? default : content;
 
     /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
-    public CollectionHead? Head { get; init; }
+    public CollectionHead? Head => hasHead ? head : null;
 
     /// <summary>The canonical text of a JSON document; empty if the key holds none.</summary>
-    public ReadOnlySpan<byte> Document { get; init; }
+    public ReadOnlySpan<byte> Document => isDocument ? content.Span : default;
 
     /// <summary>The milliseconds until the key expires; null if it never does.</summary>
-    public ulong? ExpiresIn { get; } = expiresIn;
+    public ulong? ExpiresIn => Version.Due == 0 ? null : keys!.TimeLeft(slot, Version.Due);
 
     /// <summary>The key's date or its time to live, as <see cref="Keyspace.Put"/> takes it for another key.</summary>
     public Expiry Expiry => ExpiresIn is { } left ? Expiry.Of(Version.Due, left) : Expiry.Never;
+
+    /// <summary>Returns the state of an ordinary value with only its first bytes.</summary>
+    internal StoredKey Shortened(int length) => new(keys!, slot, Version, new(Value[..length]));
 }
 
 /// <summary>Distinguishes the states of a key. The default is that of a key that does not exist.</summary>

@@ -270,7 +270,7 @@ public sealed partial class Rehearsal
     {
         DropItemsOf(slot, key);
         RemoveAtOnce(slot, key);
-        return IsRefused ? null : open.GetOrAdd(key) = new Collection(this, table, slot, key, kind, null) { Due = due };
+        return IsRefused ? null : open.GetOrAdd(key) = new Collection(this, table, slot, key, kind, head: default) { Due = due };
     }
 
     private void Note(Collection collection, int items, long bytes)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
@@ -213,7 +214,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <inheritdoc/>
-    public override StoredKey Find(ReadOnlyMemory<byte> key) => hasPadding ? FindWithoutPadding(key) : base.Find(key);
+    public override StoredKey Find(ReadOnlyMemory<byte> key)
+    {
+        if (hasPadding) return FindWithoutPadding(key);
+        return base.Find(key);
+    }
 
     /// <inheritdoc/>
     public override bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead)
@@ -224,6 +229,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <inheritdoc/>
+    [SkipLocalsInit]
     public override void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry)
     {
         if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return;
@@ -236,6 +242,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <inheritdoc/>
+    [SkipLocalsInit]
     public override bool Remove(ReadOnlyMemory<byte> key)
     {
         if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return false;
@@ -333,12 +340,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         return !isOver;
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)] // each search would clear its copies
     private StoredKey FindWithoutPadding(ReadOnlyMemory<byte> key)
     {
         StoredKey found = base.Find(key);
-        return changed.Find(key).ValueBytes is { } length && length < found.Bytes.Length
-            ? new StoredKey(found.Version, found.Value[..length], found.ExpiresIn)
-            : found;
+        return changed.Find(key).ValueBytes is { } length && length < found.Bytes.Length ? found.Shortened(length) : found;
     }
 
     private static int SizeOf(BlockRecord record) => record.Length + record.OutsideBytes;
@@ -363,6 +369,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     };
 
     /// <summary>Stores a value without a head. Its bytes say whether it is a string, a hash or a list.</summary>
+    [SkipLocalsInit]
     private void PutOrdinary(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
     {
         if (!TryReach(key, out int slot)) return;
@@ -380,6 +387,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="edited">See <see cref="ChangedKey.Edited"/>.</param>
     /// <param name="splice">See <see cref="ChangedKey.Splice"/>.</param>
     /// <param name="endsCommand">True if the command holds no bytes of the store any more.</param>
+    [SkipLocalsInit]
     private bool TryStore(
         int slot, ReadOnlyMemory<byte> key, scoped in RecordDraft record, CompactItems? edited = null, ValueSplice? splice = null,
         bool endsCommand = false)
@@ -473,6 +481,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <summary>Writes one effect for each key that the command changed, however often it did.</summary>
+    [SkipLocalsInit]
     private void WriteKeyEffects()
     {
         if (hasCopiedValues) WriteCopiedValues();

@@ -46,23 +46,18 @@ public sealed partial class Collection
     private (long Version, long Rank) firstRank = (-1, 0);
     private (long Version, AscendingSearch? Search) ascending = (-1, null);
 
-    internal Collection(AppliedKeys keys, SlotTable table, int slot, ReadOnlyMemory<byte> key, ValueKind kind, BlockRecord? record)
+    /// <summary>Opens the collection of a head. That is empty if the key is missing.</summary>
+    internal Collection(AppliedKeys keys, SlotTable table, int slot, ReadOnlyMemory<byte> key, ValueKind kind, ReadOnlySpan<byte> head)
     {
-        (this.keys, this.table, Slot, Key, Kind, state) = (keys, table, slot, key, kind, []);
-        if (record is not { } stored) return;
-        ReadOnlySpan<byte> value = stored.Value;
-        (Due, IsNew) = (stored.Due, false);
-        if (CollectionHead.IsCompactIn(value))
+        (this.keys, this.table, Slot, Key, Kind, state, IsNew) = (keys, table, slot, key, kind, [], head.IsEmpty);
+        if (IsNew) return;
+        if (CollectionHead.IsCompactIn(head))
         {
-            Compact = keys.MayFreeReadData ? new CompactItems(value) : CompactItems.InStore(value);
-            (count, Bytes) = (Items = Compact.Count, value.Length);
-            return;
+            CompactItems compact = Compact = keys.MayFreeReadData ? new CompactItems(head) : CompactItems.InStore(head);
+            count = Items = compact.Count;
+            Bytes = head.Length;
         }
-
-        var head = CollectionHead.Parse(value);
-        (_, Id, count, Items, Bytes) = head;
-        (MayExpire, StaysExpanded, IsSmallList) = (head.HasExpiringFields, head.StaysExpanded, head.IsSmallList);
-        state = head.StateIn(value).ToArray();
+        else ReadExpanded(head);
     }
 
     /// <summary>The type.</summary>
@@ -120,7 +115,7 @@ public sealed partial class Collection
     internal ulong Due { get; set; }
 
     /// <summary>True until the first change if the key was missing. An expired record may still be in its place.</summary>
-    internal bool IsNew { get; set; } = true;
+    internal bool IsNew { get; set; }
 
     /// <summary>True if the key's record does not show the last change yet.</summary>
     internal bool IsUnsaved { get; set; }
@@ -357,5 +352,13 @@ public sealed partial class Collection
         int prefixBytes = ItemKeys.Prefix(Id, buffer).Length;
         key.CopyTo(buffer[prefixBytes..]);
         return buffer[..(prefixBytes + key.Length)];
+    }
+
+    private void ReadExpanded(ReadOnlySpan<byte> bytes)
+    {
+        var head = CollectionHead.Parse(bytes);
+        (_, Id, count, Items, Bytes) = head;
+        (MayExpire, StaysExpanded, IsSmallList) = (head.HasExpiringFields, head.StaysExpanded, head.IsSmallList);
+        if (head.StateIn(bytes) is { IsEmpty: false } own) state = own.ToArray();
     }
 }

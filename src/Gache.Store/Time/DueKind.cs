@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Gache.Store.Time;
 
 /// <summary>The clock that an expiry time refers to. Expiry times sort in this order.</summary>
@@ -30,10 +32,12 @@ internal static class DueKinds
     public static ReadOnlySpan<DueKind> All => [DueKind.Pausing, DueKind.Running, DueKind.Date];
 
     /// <summary>Returns the kind of an expiry time.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static DueKind Of(ulong due) =>
         Dates.Is(due) ? DueKind.Date : unchecked(due - FirstRunning) < RunningWidth ? DueKind.Running : DueKind.Pausing;
 
     /// <summary>Returns the lowest expiry time of a kind. Adding a reading of its clock gives an expiry time.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Origin(this DueKind kind) => kind switch
     {
         DueKind.Pausing => 0,

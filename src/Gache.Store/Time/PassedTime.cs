@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Gache.Store.Time;
 
 /// <summary>Says which expiry times of a slot have come.</summary>
@@ -10,6 +12,7 @@ internal readonly record struct PassedTime(ulong SlotTime, ulong RunningTime, ul
     public bool Ends(ulong due) => due != 0 && due <= LastOf(DueKinds.Of(due));
 
     /// <summary>Returns the last expiry time of a kind that has come.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong LastOf(DueKind kind) => kind.Origin() + kind switch
     {
         DueKind.Pausing => SlotTime,

@@ -46,7 +46,7 @@ internal sealed class SlotClocks
     /// <summary>Returns the shard's time at which a slot's time reaches a moment.</summary>
     public ulong ShardTimeOf(int slot, ulong slotTime)
     {
-        long offset = offsets.GetValueOrDefault(slot);
+        long offset = offsets.Count == 0 ? 0 : offsets.GetValueOrDefault(slot);
         return offset > 0 && (ulong)offset > slotTime ? 0 : Moved(slotTime, -offset); // 0: that was before this shard's time began
     }
 
