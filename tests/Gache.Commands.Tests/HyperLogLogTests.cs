@@ -19,6 +19,20 @@ public sealed class HyperLogLogTests
     }
 
     [Fact]
+    public void Single_elements_give_the_same_bytes_and_replies_as_several_up_to_the_dense_form()
+    {
+        using var keys = new TestKeys();
+        for (int i = 0; i < 2_500; i++)
+        {
+            string element = $"element:{(i % 5 == 0 ? i / 2 : i)}";
+            Assert.Equal(keys.Ask("PFADD", "several", element, element), keys.Ask("PFADD", "single", element));
+            Assert.Equal(keys.Ask("GET several"), keys.Ask("GET single"));
+        }
+
+        keys.Play("STRLEN single => :12304");
+    }
+
+    [Fact]
     public void A_merge_keeps_each_bit_of_each_dense_register()
     {
         byte[] registers = new byte[12_288];

@@ -14,6 +14,7 @@ internal static class HyperLogLogCommands
     private const int WorkOfPass = 4 * HyperLogLog.Registers;
 
     private const int WorkOfElement = 64;
+    private const int WorkOfRunByte = 40;
     private const string Corrupted = "INVALIDOBJ Corrupted HLL object detected";
 
     /// <summary>No valid value is this long. So these bytes of a longer string give the same error as all of them.</summary>
@@ -51,6 +52,7 @@ internal static class HyperLogLogCommands
             return;
         }
 
+        if (args.Count == 3 && !value.IsDense && TryAddToRuns(context, args, value)) return;
         Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
         registers.Clear();
         if (!TryMerge(context, value, registers)) return;
@@ -62,6 +64,18 @@ internal static class HyperLogLogCommands
         }
 
         if (!hasChanged || TryStore(context, args[1], value, registers, mayBeSparse: true)) context.Reply.Number(hasChanged ? 1 : 0);
+    }
+
+    /// <summary>Adds one element to a sparse value without unpacking it, and replies. Returns false if that cannot be done.</summary>
+    private static bool TryAddToRuns(CommandContext context, in RespArgs args, HyperLogLogValue value)
+    {
+        context.Keys.Spend(Math.Min((long)WorkOfRunByte * value.Bytes.Length, WorkOfPass));
+        (int index, byte raised) = HyperLogLog.PlaceOf(args.Span(2));
+        if (value.SparseAt(index) is not { } present) return false;
+        ByteWriter next = CommandContext.BeginValue();
+        if (present < raised && !value.TryWriteRaised(index, raised, next)) return false;
+        if (present >= raised || TryStore(context, args[1], next)) context.Reply.Number(present < raised ? 1 : 0);
+        return true;
     }
 
     /// <summary>Unlike Redis, it does not store the count in the value. So it is a read, which needs no entry in the log.</summary>
@@ -146,6 +160,11 @@ internal static class HyperLogLogCommands
         context.Keys.Spend(WorkOfPass);
         ByteWriter value = CommandContext.BeginValue();
         old.WriteNext(registers, mayBeSparse, value);
+        return TryStore(context, key, value);
+    }
+
+    private static bool TryStore(CommandContext context, ReadOnlyMemory<byte> key, ByteWriter value)
+    {
         if (!context.Fits(value.Length)) return false;
         context.Keys.Revise(key, value.Written, Expiry.Keep);
         context.Keys.Notify(KeyEvents.Strings, "pfadd"u8, key);

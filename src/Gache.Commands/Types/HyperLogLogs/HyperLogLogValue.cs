@@ -45,6 +45,20 @@ internal readonly ref struct HyperLogLogValue
     /// <summary>Returns a register of the dense form.</summary>
     public byte DenseAt(int index) => (byte)((FourAt(index / 4) >> (6 * (index % 4))) & 63);
 
+    /// <summary>Returns a register of the sparse form; null if the value is damaged.</summary>
+    public byte? SparseAt(int index)
+    {
+        (int end, byte found) = (0, 0);
+        for (int at = HeadBytes; at < bytes.Length && end <= Registers;)
+        {
+            int length = ReadRun(ref at, out byte value);
+            if (end <= index) found = value;
+            end += length;
+        }
+
+        return end == Registers ? found : null;
+    }
+
     /// <summary>Raises each register to the one of this value. Returns false if the value is damaged.</summary>
     public bool TryMergeInto(Span<byte> registers)
     {
@@ -93,17 +107,10 @@ internal readonly ref struct HyperLogLogValue
     }
 
     /// <summary>Writes the value that replaces this one, with a stale count. It is sparse if it may be, and if that form fits.</summary>
-    [SkipLocalsInit]
     public void WriteNext(ReadOnlySpan<byte> registers, bool mayBeSparse, ByteWriter to)
     {
-        Span<byte> head = stackalloc byte[HeadBytes];
-        bytes[..HeadBytes].CopyTo(head);
-        head[^1] |= 0x80;
-        to.WriteBytes(head);
         if (mayBeSparse && !IsDense && TryWriteRuns(registers, to)) return;
-        head[FormAt] = 0;
-        to.Clear();
-        to.WriteBytes(head);
+        WriteStaleHead(isDense: true, to);
         Span<byte> dense = to.GetSpan(DenseBytes - HeadBytes + 4); // each store has four spare bytes
         var gather = Vector128.Create((byte)0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 15, 15, 15, 15);
         for (int i = 0, at = 0; i < Registers; i += 16, at += 12)
@@ -116,19 +123,64 @@ internal readonly ref struct HyperLogLogValue
         to.Advance(DenseBytes - HeadBytes);
     }
 
+    /// <summary>Writes an intact sparse value with one register raised. Returns false if the result must be dense.</summary>
+    public bool TryWriteRaised(int index, byte raised, ByteWriter to)
+    {
+        WriteStaleHead(isDense: false, to);
+        (byte Value, int Length) open = default; // equal neighbours become one run
+        for (int at = HeadBytes, first = 0, length; at < bytes.Length; first += length)
+        {
+            length = ReadRun(ref at, out byte value);
+            if ((uint)(index - first) < length)
+            {
+                Add(value, index - first);
+                Add(raised, 1);
+                Add(value, first + length - index - 1);
+            }
+            else Add(value, length);
+        }
+
+        WriteRun(open.Value, open.Length, to);
+        return raised <= MaxSparseValue && to.Length <= MaxSparseBytes;
+
+        void Add(byte value, int length)
+        {
+            if (length == 0) return;
+            if (value != open.Value) WriteRun(open.Value, open.Length, to);
+            open = (value, value == open.Value ? open.Length + length : length);
+        }
+    }
+
     /// <summary>Keeps six bits of each number, from this bit on.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector128<uint> SixBits(Vector128<uint> numbers, int first) => numbers & Vector128.Create(63u << first);
 
-    private static bool TryWriteRuns(ReadOnlySpan<byte> registers, ByteWriter to)
+    private static void WriteRun(byte value, int length, ByteWriter to)
     {
+        if (value == 0 && length > MaxShortZeroRun) to.WriteByte((byte)(0x40 | ((length - 1) >> 8)));
+        if (value == 0 && length > 0) to.WriteByte((byte)(length - 1));
+        for (; value > 0 && length > 0; length -= MaxValueRun)
+            to.WriteByte((byte)(0x80 | ((value - 1) << 2) | (Math.Min(length, MaxValueRun) - 1)));
+    }
+
+    /// <summary>Replaces the content of a writer by the head of this value, in a form and with a stale count.</summary>
+    private void WriteStaleHead(bool isDense, ByteWriter to)
+    {
+        to.Clear();
+        Span<byte> head = to.GetSpan(HeadBytes)[..HeadBytes];
+        bytes[..HeadBytes].CopyTo(head);
+        head[FormAt] = isDense ? (byte)0 : (byte)1;
+        head[^1] |= 0x80;
+        to.Advance(HeadBytes);
+    }
+
+    private bool TryWriteRuns(ReadOnlySpan<byte> registers, ByteWriter to)
+    {
+        WriteStaleHead(isDense: false, to);
         while (!registers.IsEmpty && registers[0] <= MaxSparseValue && to.Length <= MaxSparseBytes)
         {
-            byte value = registers[0];
-            ReadOnlySpan<byte> most = value == 0 ? registers : registers[..Math.Min(MaxValueRun, registers.Length)];
-            int run = most.IndexOfAnyExcept(value) is > 0 and var other ? other : most.Length;
-            if (run > MaxShortZeroRun) to.WriteByte((byte)(0x40 | ((run - 1) >> 8)));
-            to.WriteByte((byte)(value == 0 ? run - 1 : 0x80 | ((value - 1) << 2) | (run - 1)));
+            int run = registers.IndexOfAnyExcept(registers[0]) is > 0 and var other ? other : registers.Length;
+            WriteRun(registers[0], run, to);
             registers = registers[run..];
         }
 
