@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Commands.Scripts;
 using Gache.Store;
@@ -149,7 +150,7 @@ public sealed class CommandCall
         context.Reply.IsVersion3 = Options.IsVersion3;
         (context.Rights, context.Kinds, context.NeedsLeader) = (Options.Rights ?? KeyRights.None, null, false);
         if (context.Stored.IsLong) context.Stored.ReadAhead(Keys());
-        bool hasWatchedChanged = HasWatchedChanged(context.Stored);
+        bool hasWatchedChanged = watched.Length > 0 && HasWatchedChanged(context.Stored);
         if (IsTransaction && hasWatchedChanged)
         {
             context.Reply.NullArray();
@@ -173,7 +174,7 @@ public sealed class CommandCall
 
         context.EndCall();
         NeedsLeader |= context.NeedsLeader;
-        return hasWatchedChanged || (!IsTransaction && HasWatchedChanged(context.Stored));
+        return hasWatchedChanged || (watched.Length > 0 && !IsTransaction && HasWatchedChanged(context.Stored));
     }
 
     /// <summary>Finds the slot, the size and the kind of the call.</summary>
@@ -183,13 +184,18 @@ public sealed class CommandCall
         (Slot, IsOnOneSlot, NamesOneSlot, IsReadOnly, Publishes, Arguments) = (-1, true, true, true, false, 0);
         foreach (ref readonly Invocation command in commands.AsSpan())
         {
-            (CommandRow row, RespArgs args) = command;
+            CommandRow row = command.Row;
+            RespArgs args = command.Args;
             Arguments += args.Count;
-            Publishes |= row is { Group: CommandGroup.Channels, IsWrite: true };
-            Reach reach = row.ReachWith(args);
-            IsOnOneSlot &= reach != Reach.Shard;
-            reachesMore |= reach != Reach.NamedKeys;
-            IsReadOnly &= !row.IsWrite || (row.AccessWith(args) & KeyAccess.Write) == 0;
+            if (row.IsWrite)
+            {
+                Publishes |= row.Group == CommandGroup.Channels;
+                IsReadOnly &= (row.AccessWith(args) & KeyAccess.Write) == 0;
+            }
+
+            if (row.ReachWith(args) is not Reach.NamedKeys and var reach)
+                (reachesMore, IsOnOneSlot) = (true, IsOnOneSlot && reach != Reach.Shard);
+
             for (int i = 0; i < args.Count; i++) bytes += sizeof(uint) + args.LengthOf(i);
             foreach (int i in row.Keys.In(args))
             {
@@ -198,15 +204,18 @@ public sealed class CommandCall
             }
         }
 
-        foreach (WatchedKey one in watched)
+        foreach (ref readonly WatchedKey one in watched.AsSpan())
         {
             bytes += sizeof(uint) + one.Key.Length + (2 * sizeof(ulong));
             Meet(one.Key);
         }
 
         (Bytes, IsOnOneSlot, hasOneKey) = (bytes, IsOnOneSlot && NamesOneSlot, keys == 1 && !reachesMore);
-        if (Slot < 0 && commands is [var first, ..]) Slot = first.Row.SlotWithoutKeys?.Invoke(first) ?? first.Scope.Slot ?? 0;
+        if (Slot < 0 && commands.Length > 0) Slot = SlotWithoutKeys(commands[0]);
     }
+
+    [MethodImpl(MethodImplOptions.NoInlining)] // each call would clear the copies
+    private static int SlotWithoutKeys(in Invocation command) => command.Row.SlotWithoutKeys?.Invoke(command) ?? command.Scope.Slot ?? 0;
 
     /// <summary>A wrong command stays whole. Otherwise one shard would refuse its part after another has written.</summary>
     private bool HasValidPairs(in RespArgs args)

@@ -181,7 +181,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Finds a hash or a list in either form. A missing key has an empty packed one. Returns false for another type.</summary>
     internal bool TryFind(ReadOnlyMemory<byte> key, ValueKind kind, out PackedValue packed, out Collection? items)
     {
-        Collection? opened = stored.Open(Databases.KeyOf(Keys.Database, key), kind, out StoredBytes headless);
+        Collection? opened = stored.Open(stored.KeyOf(Keys.Database, key), kind, out StoredBytes headless);
         items = opened is { Exists: true } ? opened : null;
         packed = opened is null ? Unpack(headless.Span) : default;
         return opened is not null || packed.Kind == kind || stored.IsRefused;
@@ -192,10 +192,10 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         (collection = Keys.Open(key, kind)) is not null || Fail(CommandErrors.WrongType);
 
     /// <summary>Returns the type of a key's value. A missing key counts as a string.</summary>
-    internal ValueKind KindOf(StoredKey key) => SizeOf(key).Kind;
+    internal ValueKind KindOf(in StoredKey key) => SizeOf(key).Kind;
 
     /// <summary>Returns the type of a key's value, and the number of its elements if it is no string.</summary>
-    internal CollectionSize SizeOf(StoredKey key)
+    internal CollectionSize SizeOf(in StoredKey key)
     {
         if (key.Head is { } head) return head.Size;
         CollectionSize size = key.Bytes.Size(out int checkedItems);

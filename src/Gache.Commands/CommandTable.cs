@@ -1,4 +1,3 @@
-using System.Text;
 using Gache.Commands.Channels;
 using Gache.Commands.Indexes;
 using Gache.Commands.Scripts;
@@ -36,27 +35,4 @@ public static class CommandTable
 
     /// <summary>Finds a command by its name, in upper or lower case.</summary>
     public static CommandRow? Find(ReadOnlySpan<byte> name) => Index.Find(name);
-}
-
-/// <summary>Finds rows by their names.</summary>
-/// <typeparam name="TRow">The type of the rows.</typeparam>
-/// <param name="rows">The rows. The constructor throws if two names have the same hash.</param>
-public sealed class CommandIndex<TRow>(IReadOnlyList<TRow> rows)
-    where TRow : CommandRow
-{
-    private readonly Dictionary<long, TRow> byHash = rows.ToDictionary(static row => HashOf(Encoding.ASCII.GetBytes(row.Name)));
-    private readonly int longestName = rows.Max(static row => row.Name.Length);
-
-    /// <summary>Finds a row by its name, in upper or lower case.</summary>
-    public TRow? Find(ReadOnlySpan<byte> name) =>
-        name.Length <= longestName && byHash.TryGetValue(HashOf(name), out TRow? row) && Ascii.EqualsIgnoreCase(name, row.Name)
-            ? row
-            : null;
-
-    private static long HashOf(ReadOnlySpan<byte> name)
-    {
-        long hash = 0;
-        foreach (byte letter in name) hash = unchecked((hash * 131) + (letter | 0x20)); // the bit makes a letter lower case
-        return hash;
-    }
 }

@@ -20,11 +20,11 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     public DatabaseKeys In(int database) => new(Stored, database);
 
     /// <inheritdoc cref="Keyspace.Find"/>
-    public StoredKey Find(ReadOnlyMemory<byte> key) => Stored.Find(Databases.KeyOf(Database, key));
+    public StoredKey Find(ReadOnlyMemory<byte> key) => Stored.Find(Stored.KeyOf(Database, key));
 
     /// <inheritdoc cref="Keyspace.TryFindValue"/>
     public bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead) =>
-        Stored.TryFindValue(Databases.KeyOf(Database, key), out value, out hasHead);
+        Stored.TryFindValue(Stored.KeyOf(Database, key), out value, out hasHead);
 
     /// <summary>Reads ahead for a command whose arguments are all keys. Call it before each of them, from the index 1 on.</summary>
     public void ReadAhead(in RespArgs args, int index)
@@ -33,53 +33,53 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     }
 
     /// <inheritdoc cref="Keyspace.MemoryOf"/>
-    public long? MemoryOf(ReadOnlyMemory<byte> key) => Stored.MemoryOf(Databases.KeyOf(Database, key));
+    public long? MemoryOf(ReadOnlyMemory<byte> key) => Stored.MemoryOf(Stored.KeyOf(Database, key));
 
     /// <inheritdoc cref="Keyspace.Put"/>
     public void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) =>
-        Stored.Put(Databases.KeyOf(Database, key), value, expiry);
+        Stored.Put(Stored.KeyOf(Database, key), value, expiry);
 
     /// <inheritdoc cref="Keyspace.PutPacked"/>
     public void PutPacked(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) =>
-        Stored.PutPacked(Databases.KeyOf(Database, key), value, expiry);
+        Stored.PutPacked(Stored.KeyOf(Database, key), value, expiry);
 
     /// <inheritdoc cref="Keyspace.Revise"/>
     public void Revise(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) =>
-        Stored.Revise(Databases.KeyOf(Database, key), value, expiry);
+        Stored.Revise(Stored.KeyOf(Database, key), value, expiry);
 
     /// <inheritdoc cref="Keyspace.TryPatch"/>
     public bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part) =>
-        Stored.TryPatch(Databases.KeyOf(Database, key), offset, part);
+        Stored.TryPatch(Stored.KeyOf(Database, key), offset, part);
 
     /// <inheritdoc cref="Keyspace.PutDocument"/>
     public void PutDocument(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> text, Expiry expiry) =>
-        Stored.PutDocument(Databases.KeyOf(Database, key), text, expiry);
+        Stored.PutDocument(Stored.KeyOf(Database, key), text, expiry);
 
     /// <inheritdoc cref="Keyspace.SpliceDocument"/>
     public void SpliceDocument(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> splice) =>
-        Stored.SpliceDocument(Databases.KeyOf(Database, key), splice);
+        Stored.SpliceDocument(Stored.KeyOf(Database, key), splice);
 
     /// <inheritdoc cref="Keyspace.SetExpiry"/>
-    public void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry) => Stored.SetExpiry(Databases.KeyOf(Database, key), expiry);
+    public void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry) => Stored.SetExpiry(Stored.KeyOf(Database, key), expiry);
 
     /// <inheritdoc cref="Keyspace.Remove"/>
-    public bool Remove(ReadOnlyMemory<byte> key) => Stored.Remove(Databases.KeyOf(Database, key));
+    public bool Remove(ReadOnlyMemory<byte> key) => Stored.Remove(Stored.KeyOf(Database, key));
 
     /// <inheritdoc cref="Keyspace.Open(ReadOnlyMemory{byte}, ValueKind)"/>
-    public Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind) => Stored.Open(Databases.KeyOf(Database, key), kind);
+    public Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind) => Stored.Open(Stored.KeyOf(Database, key), kind);
 
     /// <inheritdoc cref="Keyspace.Create"/>
     public Collection? Create(ReadOnlyMemory<byte> key, ValueKind kind, Expiry expiry) =>
-        Stored.Create(Databases.KeyOf(Database, key), kind, expiry);
+        Stored.Create(Stored.KeyOf(Database, key), kind, expiry);
 
     /// <summary>Gives the content of a key to a key of any database (see <see cref="Keyspace.Copy"/>).</summary>
     public void Copy(ReadOnlyMemory<byte> source, DatabaseKeys targets, ReadOnlyMemory<byte> target, Expiry expiry, bool removesSource) =>
-        Stored.Copy(Databases.KeyOf(Database, source), Databases.KeyOf(targets.Database, target), expiry, removesSource);
+        Stored.Copy(Stored.KeyOf(Database, source), Stored.KeyOf(targets.Database, target), expiry, removesSource);
 
     /// <inheritdoc cref="Keyspace.Notify"/>
     public void Notify(KeyEvents kind, ReadOnlySpan<byte> name, ReadOnlyMemory<byte> key)
     {
-        if (Stored.Events != KeyEvents.None) Stored.Notify(kind, name, Databases.KeyOf(Database, key));
+        if (Stored.Events != KeyEvents.None) Stored.Notify(kind, name, Stored.KeyOf(Database, key));
     }
 
     /// <summary>Notifies of a result that has replaced a key. An empty result has removed the key, which is a <c>del</c>.</summary>
@@ -105,7 +105,7 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     {
         var keys = default(InlineArray16<ReadOnlyMemory<byte>>);
         int count = Math.Min(KeyValueStore.MaxExpected, args.Count - first);
-        for (int i = 0; i < count; i++) keys[i] = Databases.KeyOf(Database, args[first + i]);
+        for (int i = 0; i < count; i++) keys[i] = Stored.KeyOf(Database, args[first + i]);
         Stored.Expect(keys[..count]);
     }
 }

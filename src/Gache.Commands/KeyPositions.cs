@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Gache.Commands;
 
 /// <summary>Where the keys of a command are among its arguments.</summary>
@@ -32,10 +34,15 @@ public readonly record struct KeyPositions(int First, int Last, int Step)
     public static KeyPositions OneAndCounted(int countAt) => One with { CountAt = countAt };
 
     /// <summary>Returns the indexes of the keys of a command that has the right arity.</summary>
-    public KeyIndexes In(in RespArgs args)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public KeyIndexes In(in RespArgs args) => !AreFixed ? FindIn(args)
+        : First == 0 ? default
+        : new(First, Math.Min(args.Count, (Last < 0 ? args.Count + Last : Last) + 1), Step);
+
+    [MethodImpl(MethodImplOptions.NoInlining)] // each caller would clear its copy of the arguments
+    private KeyIndexes FindIn(in RespArgs args)
     {
         if (Find is not null) return Find(args);
-        if (CountAt == 0) return First == 0 ? default : new(First, Math.Min(args.Count, (Last < 0 ? args.Count + Last : Last) + 1), Step);
         int from = CountAt + 1;
         bool isRight = Numbers.TryParse(args.Span(CountAt), out long count) && count >= 0 && count <= (args.Count - from) / Step;
         return new(from, isRight ? from + ((int)count * Step) : from, Step, Before: First < CountAt ? First : 0);
@@ -46,7 +53,7 @@ public readonly record struct KeyPositions(int First, int Last, int Step)
 /// <param name="From">The first key of a series.</param>
 /// <param name="End">The index after its last key.</param>
 /// <param name="Step">The number of arguments from one key to the next.</param>
-/// <param name="Before">One more key, which comes first; 0 if there is none.</param>
+/// <param name="Before">One more key, whose index must be below the series; 0 if there is none.</param>
 public readonly record struct KeyIndexes(int From, int End, int Step = 1, int Before = 0)
 {
     /// <summary>The number of keys.</summary>
@@ -63,13 +70,18 @@ public readonly record struct KeyIndexes(int From, int End, int Step = 1, int Be
 /// <param name="keys">The indexes.</param>
 public struct KeyIndexReader(KeyIndexes keys)
 {
+    private int next = keys.Before > 0 ? keys.Before : keys.From;
+
     /// <summary>The present index.</summary>
     public int Current { get; private set; }
 
     /// <summary>Moves to the next key. Returns false if there is none.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool MoveNext()
     {
-        Current = Current == 0 ? keys.First : Current == keys.Before ? keys.From : Current + keys.Step;
-        return Current > 0 && (Current == keys.Before || Current < keys.End);
+        Current = next;
+        bool isBefore = Current < keys.From;
+        next = isBefore ? keys.From : Current + keys.Step;
+        return isBefore || Current < keys.End;
     }
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.InteropServices;
 using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.Commands.Scripts;
@@ -296,9 +297,12 @@ internal sealed class RedisSession : IDisposable
     /// <summary>Returns the row of an arrived command; null if there is none with its name.</summary>
     public RedisCommand? RowAt(int index)
     {
-        RedisCommand? row = host.Rows.Find(Arrived[index].Span(0));
+        RedisCommand? row = host.Rows.Find(ArgsAt(index).Span(0));
         return row?.IfRedirected is { } local && IsRedirected ? local : row;
     }
+
+    /// <summary>Returns an arrived command without a copy.</summary>
+    public ref readonly RespArgs ArgsAt(int index) => ref CollectionsMarshal.AsSpan(Arrived)[index];
 
     /// <summary>Returns true if the next command may wait for items or replicas.</summary>
     public bool MayNextBlock() => Queue is null && RowAt(Next) is { } row && row.Takes(Arrived[Next].Count)
@@ -379,14 +383,8 @@ internal sealed class RedisSession : IDisposable
 
     /// <summary>Returns the error that sends the client to the node of a command's first key; null if this node takes it.</summary>
     /// <remarks>A client cannot compute the slots of the databases 1 to 15, so their commands are always forwarded.</remarks>
-    public string? MovedTo(in Invocation command)
-    {
-        if (!host.Settings.MovesRedisClients || IsStandalone || command.Database != 0) return null;
-        if (command.Row.Keys.In(command.Args) is not { Count: > 0 } keys) return null;
-        int slot = Store.Slots.Slot.Of(command.Args.Span(keys.First));
-        bool isForReplica = ReadsAtReplicas && Queue is null && command.Row is RedisCommand { IsOnKeys: true, IsWrite: false };
-        return isForReplica && !host.Router.IsOfOtherShard(slot) ? null : MovedTo(slot);
-    }
+    public string? MovedTo(in Invocation command) =>
+        host.Settings.MovesRedisClients && !IsStandalone && command.Database == 0 ? MovedTo(command.Row, command.Args) : null;
 
     /// <summary>Returns the error that sends the client to the leader of a slot; null if that is this node, or is not known.</summary>
     public string? MovedTo(int slot) =>
@@ -509,6 +507,14 @@ internal sealed class RedisSession : IDisposable
         login.EndLoan();
         Watch.Dispose();
         ReplyMemory.Dispose();
+    }
+
+    private string? MovedTo(CommandRow row, in RespArgs args)
+    {
+        if (row.Keys.In(args) is not { Count: > 0 } keys) return null;
+        int slot = Store.Slots.Slot.Of(args.Span(keys.First));
+        bool isForReplica = ReadsAtReplicas && Queue is null && row is RedisCommand { IsOnKeys: true, IsWrite: false };
+        return isForReplica && !host.Router.IsOfOtherShard(slot) ? null : MovedTo(slot);
     }
 
     private static bool ShowsSlots(CommandRules rules)

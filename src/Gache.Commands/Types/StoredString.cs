@@ -19,7 +19,7 @@ internal ref struct StoredString
     private readonly StoredBytes value;
     private Collection? items;
 
-    private StoredString(CommandContext context, ReadOnlyMemory<byte> key, StoredKey found)
+    private StoredString(CommandContext context, ReadOnlyMemory<byte> key, scoped in StoredKey found)
     {
         (this.context, this.key, Exists) = (context, key, found.Exists);
         value = found.Bytes;
@@ -37,7 +37,8 @@ internal ref struct StoredString
     {
         StoredKey found = context.Keys.Find(key);
         bool isString = context.KindOf(found) == ValueKind.String;
-        text = new StoredString(context, key, isString ? found : default);
+        if (!isString) found = default;
+        text = new StoredString(context, key, found);
         return isString;
     }
 

@@ -25,7 +25,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     public CommandCall? Call { get; protected set; }
 
     /// <summary>The key, or empty for a command on several keys.</summary>
-    public ReadOnlyMemory<byte> Key { get; protected set; } = key;
+    public virtual ReadOnlyMemory<byte> Key => key;
 
     /// <summary>The slot of the keys.</summary>
     public int Slot

@@ -22,6 +22,11 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     /// <summary>The command; the default for a transaction.</summary>
     public Invocation Command => Call is { IsTransaction: false } call ? call.Commands[0] : default;
 
+    /// <inheritdoc/>
+    /// <remarks>Without a key the permit cannot be renewed. The operation then ends with any of the rights that it carries (P13).</remarks>
+    public override ReadOnlyMemory<byte> Key =>
+        own?.Commands[0] is ({ ReachOf: null } row, var args) && row.Keys.In(args) is { Count: 1 } keys ? args[keys.First] : default;
+
     /// <summary>The options of the client's connection and node.</summary>
     public CallOptions Options => Call!.Options;
 
@@ -107,11 +112,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     {
         if (own is null) own = new CommandCall([command], watched) { Options = options };
         else own.Renew(command, options, watched);
-        Begin(permit, own);
-
-        // Any other operation has no key for which its permit could be renewed. So it ends if any of the rights that it carries does (P13).
-        if (command.Row.ReachOf is null && command.Row.Keys.In(command.Args) is { Count: 1 } keys) Key = command.Args[keys.First];
-        return this;
+        return Begin(permit, own);
     }
 
     /// <summary>Makes a new or forgotten object the operation of a call.</summary>
@@ -148,9 +149,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     public void WriteReply(RespWriter reply)
     {
         if (Result.Kind == ShardResultKind.Replied) reply.Raw(Result.Value.Span);
-        else if (Result.Collection is not null) reply.Error(CommandErrors.WrongType);
-        else if (Result.Kind == ShardResultKind.Read) StringCommands.ReplyToGet(reply, Result.Answer.Existed, Result.Value.Span);
-        else ReplyToWrite(Command.Row, Result.Answer, reply);
+        else WritePlainReply(reply);
     }
 
     /// <summary>Writes the reply to a plain write.</summary>
@@ -187,10 +186,17 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         else own = null; // a request that has failed may still refer to it
 
         Reopen();
-        (Permit, Call, Key, Deadline, Turn) = (null!, null, default, null, default);
+        (Permit, Call, Deadline, Turn) = (null!, null, null, default);
     }
 
     /// <inheritdoc/>
     protected override Permit? RenewPermit() =>
         base.RenewPermit() ?? (Command.Row is { Blocking: not null } row ? Grant.Renew(Permit, row, Command.Args) : null);
+
+    private void WritePlainReply(RespWriter reply)
+    {
+        if (Result.Collection is not null) reply.Error(CommandErrors.WrongType);
+        else if (Result.Kind == ShardResultKind.Read) StringCommands.ReplyToGet(reply, Result.Answer.Existed, Result.Value.Span);
+        else ReplyToWrite(Command.Row, Result.Answer, reply);
+    }
 }

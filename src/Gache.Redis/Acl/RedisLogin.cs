@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.Node.Access;
@@ -20,6 +21,10 @@ internal sealed class RedisLogin(
 {
     /// <summary>The most arguments of a command that waits for keys, or has neither keys nor channels. Nothing meters its work.</summary>
     public const int MaxUnmeteredArguments = 20_384;
+
+    private static readonly RespError TooManyArguments = new(
+        ErrorKind.CommandTooLarge,
+        $"ERR a blocking command, or a command without keys, can have at most {MaxUnmeteredArguments} arguments");
 
     private const string OnlyTls = "NOPERM this node answers only over TLS";
 
@@ -212,58 +217,62 @@ internal sealed class RedisLogin(
     /// <summary>Returns the permit for a command, or the error.</summary>
     public static Permit? Authorize(Grant grant, in Invocation invocation, out RespError? error)
     {
-        (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
-        bool isTooLong = args.Count > MaxUnmeteredArguments
-            && (command.Run is null ? !command.IsSubscription : command.Blocking?.TimeoutOf(args) is not null);
-        error = isTooLong
-            ? new(ErrorKind.CommandTooLarge,
-                $"ERR a blocking command, or a command without keys, can have at most {MaxUnmeteredArguments} arguments")
-            : null;
-        if (isTooLong) return null;
+        var command = (RedisCommand)invocation.Row;
+        RespArgs args = invocation.Args;
         Permit present = grant.Present; // it ends if the user gets other rules during the checks
         bool isOfApplication = grant.Scope.IsApplication && !command.IsForAll;
-        bool changesLoan = grant.Borrower is not null && BeginsLoan(command, args);
-        if (isOfApplication && !changesLoan && !AclCommands.IsOnOwnUsers(grant, command, args))
-        {
-            error = command.Applications.ErrorOf(command, args, grant.Name);
-            if (error is not null) return null;
-        }
+        RespError? why = args.Count > MaxUnmeteredArguments ? CheckManyArguments(command, args) : null;
+        if (isOfApplication) why ??= CheckForApplication(grant, command, args);
+        why ??= grant.User.Rules is { } rules && !command.IsForAll
+            ? CheckRules(grant, rules, invocation)
+            : CheckRights(grant, command, args, isOfApplication);
+        error = why;
+        return why is null && !command.IsForAll ? present : null;
+    }
 
-        if (grant.User.Rules is { } rules && !command.IsForAll)
-        {
-            error = grant.HasEnded ? RedisErrors.Of(EndedRights.OfLogin)
-                : IsRuled(command, rules) && rules.Check(command, args) is { } denial ? ErrorOf(denial, command, args, grant)
-                : args.Length > StoreLimits.MaxLongNameBytes ? CheckLongKeys(invocation)
-                : null;
-            return error is null ? present : null;
-        }
+    private static RespError? CheckManyArguments(RedisCommand command, in RespArgs args) =>
+        (command.Run is null ? !command.IsSubscription : command.Blocking?.TimeoutOf(args) is not null) ? TooManyArguments : null;
 
+    private static RespError? CheckForApplication(Grant grant, RedisCommand command, in RespArgs args) =>
+        (grant.Borrower is not null && BeginsLoan(command, args)) || AclCommands.IsOnOwnUsers(grant, command, args)
+            ? null
+            : command.Applications.ErrorOf(command, args, grant.Name);
+
+    [MethodImpl(MethodImplOptions.NoInlining)] // each command would clear its variables
+    private static RespError? CheckRules(Grant grant, AclRules rules, in Invocation invocation)
+    {
+        (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
+        return grant.HasEnded ? RedisErrors.Of(EndedRights.OfLogin)
+            : IsRuled(command, rules) && rules.Check(command, args) is { } denial ? ErrorOf(denial, command, args, grant)
+            : args.Length > StoreLimits.MaxLongNameBytes ? CheckLongKeys(invocation)
+            : null;
+    }
+
+    private static RespError? CheckRights(Grant grant, RedisCommand command, in RespArgs args, bool isOfApplication)
+    {
         Rights needs = command.NeedsWith(args);
         if (isOfApplication) needs &= Rights.Read | Rights.Write; // its commands show only its own part, so they need no role
-
-        Permit? permit = null;
-        KeyPositions keys = command.Keys;
-        foreach (int i in keys.In(args))
+        KeyIndexes keys = command.Keys.In(args);
+        foreach (int i in keys)
         {
-            ReadOnlySpan<byte> key = args.Span(i);
-            error = CheckLongKey(invocation, key.Length);
-            if (error is not null) return null;
+            if (CheckLongKey(command, args.LengthOf(i)) is { } tooLong) return tooLong;
             if (command.AccessByPlace is not null) needs = (Rights)command.AccessToKey(args, i);
-            if (grant.For(needs, key) is not null)
-            {
-                permit = present;
-                continue;
-            }
-
-            error = grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfKeys(grant, needs));
-            return null;
+            if (grant.For(needs, args.Span(i)) is null) return ErrorOfKey(grant, needs);
         }
 
-        if (permit is not null || command.IsForAll) return permit;
+        return keys.First > 0 || command.IsForAll ? null : CheckRole(grant, needs);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static RespError ErrorOfKey(Grant grant, Rights needs) =>
+        grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfKeys(grant, needs));
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static RespError? CheckRole(Grant grant, Rights needs)
+    {
         bool isKnown = IsKnown(grant);
-        if (isKnown && grant.For(needs & ~(Rights.Read | Rights.Write)) is not null) return present;
-        error = !isKnown || grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfRole(grant, needs));
-        return null;
+        if (isKnown && grant.For(needs & ~(Rights.Read | Rights.Write)) is not null) return null;
+        return !isKnown || grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfRole(grant, needs));
     }
 
     /// <summary>Returns true if the client has logged in, or has rights without a login.</summary>
@@ -281,12 +290,12 @@ internal sealed class RedisLogin(
     private static RespError? CheckLongKeys(in Invocation command)
     {
         foreach (int i in command.Row.Keys.In(command.Args))
-            if (CheckLongKey(command, command.Args.Span(i).Length) is { } error) return error;
+            if (CheckLongKey(command.Row, command.Args.LengthOf(i)) is { } error) return error;
 
         return null;
     }
 
     /// <summary>Some programs pass data among a script's KEYS. So the length counts only when the script uses one as a key.</summary>
-    private static RespError? CheckLongKey(in Invocation command, int length) =>
-        command.Row.Script == ScriptArgument.None ? CommandErrors.OfKey(length) : null;
+    private static RespError? CheckLongKey(CommandRow command, int length) =>
+        command.Script == ScriptArgument.None ? CommandErrors.OfKey(length) : null;
 }

@@ -134,13 +134,11 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private void Plan(Grant grant, string? unknown, Script? foundScript)
     {
         ReleaseCopies(); // of a shortcut that was not taken
-        List<RespArgs> arrived = session.Arrived;
         CallOptions options = session.ReadOptions;
-        RedisCommand? command = null;
         for (int at = first; at < session.TurnEnd && blockingTimeout is null; at++)
         {
-            RespArgs args = arrived[at];
-            if (at == first || !args.Span(0).SequenceEqual(arrived[at - 1].Span(0))) command = session.RowAt(at);
+            ref readonly RespArgs args = ref session.ArgsAt(at);
+            RedisCommand? command = session.RowAt(at);
             RespError? error = command is null ? MissingCommands.ErrorOf(args)
                 : command.NeedsJson && !host.HasJson ? ErrorWithoutJson(command, args)
                 : !command.Takes(args.Count) ? command.ErrorOfCount(args)
@@ -159,9 +157,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             if (error is null && command!.Applications.Level > 0) error = command.Applications.ErrorOfLevel(session, command);
             if (error is null && command!.Script != ScriptArgument.None)
             {
-                bool isFound = at == first
-                    || (foundScript is not null && ScriptLookup.CallSameFunction(invocation, new(session.RowAt(first)!, arrived[first])));
-                if (((isFound ? foundScript : null) ?? ScriptLookup.FindQuickly(host.Scripts, invocation)) is not { } script) return;
+                if (ScriptOf(invocation, at, foundScript) is not { } script) return;
                 (invocation, error) = (invocation with { Script = script }, script.Error);
             }
 
@@ -176,9 +172,16 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             if (timeout is not null && at > first) return;
             blockingTimeout = timeout;
             if (timeout is not null) options = session.Options;
-            Add(invocation, permit!, command.ReachOf is null ? options : options with { Rights = grant.KeyRights });
+            if (command.ReachOf is null) Add(invocation, permit!, options);
+            else Add(invocation, permit!, options with { Rights = grant.KeyRights });
         }
     }
+
+    /// <summary>Returns the script of an arrived command, if it is at hand.</summary>
+    private Script? ScriptOf(in Invocation command, int at, Script? ofFirst) =>
+        ofFirst is not null && (at == first || ScriptLookup.CallSameFunction(command, new(session.RowAt(first)!, session.ArgsAt(first))))
+            ? ofFirst
+            : ScriptLookup.FindQuickly(host.Scripts, command);
 
     /// <summary>A node that starts may yet find the setting in its log, so its client should retry.</summary>
     /// <remarks>A probe without arguments must not hear that. Dapr takes any other error than "unknown command" as proof of JSON.</remarks>
@@ -386,7 +389,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         RespWriter reply = session.Reply;
         int errors = reply.Errors;
         bool isUnknown = (error ??= operation!.Error) is not null && operation is { IsUnknown: true };
-        if (error is not null) reply.Error(isUnknown ? RedisErrors.OfUnknown(command!, session.Arrived[session.Next], error) : error);
+        if (error is not null) reply.Error(isUnknown ? RedisErrors.OfUnknown(command!, session.ArgsAt(session.Next), error) : error);
         else if (!IsLarge(operation!.Result)) operation.WriteReply(reply);
         else return false;
         CommandOutcome outcome = reply.Errors == errors ? OutcomeOf(operation!.Result)
@@ -418,7 +421,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         (RedisCommand? command, CommandOperation? operation, _) = NextCommand;
         session.RunMicroseconds = operation?.Call?.RunMicroseconds ?? 0;
         session.HasRunAtFollower = operation?.Call is { HasRunAtFollower: true };
-        session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
+        session.End(command, session.ArgsAt(session.Next), outcome, host.Timer.Now - began);
         bool mayBreakWatch = operation is { Result.HasWatchedChanged: true } || outcome.Kind == CommandOutcomeKind.Unknown;
         if (mayBreakWatch && operation is { Call.Watched.Length: > 0 }) session.Watch.Break();
         session.Tracking?.Ended(operation);

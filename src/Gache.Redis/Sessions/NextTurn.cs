@@ -32,14 +32,15 @@ internal static class NextTurn
             && session.Host.Shard is { } own && session.LevelOfReads(own) == ReadLevel.Stale;
         var size = new TurnSize(isStale ? session.Turns.Gates.OfStaleReads : session.Turns.Gates.Own, first.IsWrite);
         ReadOnlySpan<RespArgs> arrived = CollectionsMarshal.AsSpan(session.Arrived);
-        (RedisCommand? row, CommandCosts costs) = (first, session.Turns.Costs);
-        for (end = session.Next; end < arrived.Length && !size.IsFull; end++)
+        (int at, CommandCosts costs) = (session.Next, session.Turns.Costs);
+        for (; at < arrived.Length && !size.IsFull; at++)
         {
-            if (end > session.Next && !arrived[end].Span(0).SequenceEqual(arrived[end - 1].Span(0))) row = session.RowAt(end);
+            RedisCommand? row = at == session.Next ? first : session.RowAt(at);
             if (row is { IsOnKeys: false }) break;
-            if (row is not null) costs.AddTo(ref size, row, arrived[end]);
+            if (row is not null) costs.AddTo(ref size, row, arrived[at]);
         }
 
+        end = at;
         return size;
     }
 }

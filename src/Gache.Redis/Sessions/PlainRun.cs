@@ -32,7 +32,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
     /// <summary>A shard can fill a small quota before its status shows that.</summary>
     private const long QuotaMarginBytes = 8L << 20;
 
-    private readonly KeyReads reads = new() { IsRetried = true, MostKeptKeys = keptCommands };
+    private readonly KeyReads reads = new() { IsRetried = true, OmitsExpiry = true, MostKeptKeys = keptCommands };
     private readonly KeyWrites writes = new() { MostKeptWrites = keptCommands };
     private readonly StoredKeys keys = new();
     private RedisCommand? only; // the row of all commands, if they have the same name
@@ -68,11 +68,10 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         (Own, level, only, HasWrites) = (own, ofReads, first, first.IsWrite);
         reads.MaxDocumentBytes = first is { NeedsJson: true, IsWrite: false } ? host.FlushAt : 0;
         ReadOnlySpan<RespArgs> all = NextOf(session);
-        ReadOnlySpan<byte> name = all[0].Span(0);
         for (int count = 1; count < all.Length; count++)
         {
-            if (all[count].Span(0).SequenceEqual(name)) continue;
             RedisCommand? other = host.Rows.Find(all[count].Span(0));
+            if (ReferenceEquals(other, first)) continue;
             if (other is { IsOnKeys: false }) return count;
             if (other is not { IsPlain: true } || other.IsWrite != HasWrites) return 0;
             if (!HasWrites && other.NeedsJson != ReadsDocuments) return 0;
@@ -92,7 +91,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
             Invocation command = InvocationOf(args);
             if (!command.Row.Takes(args.Count) || RedisLogin.Authorize(grant, command, out _) != Permit) break;
             if (Count == 0 && session.MovedTo(command) is not null) break; // the others are for the same shard
-            if ((watches && session.Watch.MissingKeysOf(command) is not null) || !TryAdd(command)) break;
+            if ((watches && session.Watch.MissingKeysOf(command) is not null) || !TryAdd(command.Row, args)) break;
         }
 
         if (Count < count) Forget();
@@ -184,13 +183,13 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         return quota == 0 || (used + QuotaMarginBytes <= quota && !Limit.OfQuota(used, quota).HasReached(Limit.AtLimitPercent));
     }
 
-    private bool TryAdd(in Invocation command)
+    private bool TryAdd(CommandRow row, in RespArgs args)
     {
-        if (command.Args[1].IsEmpty) return false; // the store has another key for it
-        ReadOnlyMemory<byte> key = keys.Of(command.Args[1], out int slot);
-        if (command.Row.NeedsJson && !host.HasJson) return false;
-        if (ReadsDocuments && !GetCommands.AsksForRoot(command.Args)) return false;
-        if (command.Row.Plain is not { } plain)
+        if (args[1].IsEmpty) return false; // the store has another key for it
+        ReadOnlyMemory<byte> key = keys.Of(args[1], out int slot);
+        if (row.NeedsJson && !host.HasJson) return false;
+        if (ReadsDocuments && !GetCommands.AsksForRoot(args)) return false;
+        if (row.Plain is not { } plain)
         {
             if (host.Router.RouteOf(slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return false;
             reads.Add(key, slot);
@@ -202,9 +201,9 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         if (host.Router.Cluster?.HasSlowedWritersOf(slot) is true) return false; // a plain write would wait with its turn
         var options = new PlainOptions(host.Settings.MaxValueBytes)
         {
-            Prefix = key[..^command.Args[1].Length], TtlsRun = Own.Status.FeatureLevel >= FeatureGates.RunningTtls,
+            Prefix = key[..^args.LengthOf(1)], TtlsRun = Own.Status.FeatureLevel >= FeatureGates.RunningTtls,
         };
-        if (plain.Encode(command.Args, options) is not { } encoded) return false;
+        if (plain.Encode(args, options) is not { } encoded) return false;
         writes.Add(encoded);
         return true;
     }

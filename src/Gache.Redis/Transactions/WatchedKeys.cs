@@ -46,13 +46,16 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     /// </remarks>
     public WatchedKey[]? MissingKeysOf(in Invocation command)
     {
-        if (versions.Count == 0) return null;
-        var missing = new HashSet<ReadOnlyMemory<byte>>(ByteKeys.Instance);
-        KeyPositions keys = command.Row.Keys;
-        foreach (int i in keys.In(command.Args))
-            if (versions.TryGetValue(command.KeyAt(i), out KeyVersion version) && version == default) missing.Add(command.KeyAt(i));
+        return versions.Count == 0 ? null : Find(command);
 
-        return missing.Count == 0 ? null : [.. missing.Select(static key => new WatchedKey(key, default))];
+        WatchedKey[]? Find(in Invocation named) // each command would clear its variables
+        {
+            var missing = new HashSet<ReadOnlyMemory<byte>>(ByteKeys.Instance);
+            foreach (int i in named.Row.Keys.In(named.Args))
+                if (versions.TryGetValue(named.KeyAt(i), out KeyVersion version) && version == default) missing.Add(named.KeyAt(i));
+
+            return missing.Count == 0 ? null : [.. missing.Select(static key => new WatchedKey(key, default))];
+        }
     }
 
     /// <summary>Adds the keys of a <c>WATCH</c>. A key that is watched already keeps its version.</summary>

@@ -37,6 +37,9 @@ public sealed class KeyReads
     /// <summary>See <see cref="ReadTerms.MaxPackedBytes"/>.</summary>
     public int MaxPackedBytes { get; init; }
 
+    /// <summary>True if the answers need no <see cref="ReadAnswer.ExpiresInMilliseconds"/>. That saves a clock for each key.</summary>
+    public bool OmitsExpiry { get; init; }
+
     /// <inheritdoc cref="Requests.StoreRequest.IsRetried"/>
     public bool IsRetried { get; init; }
 
@@ -168,7 +171,7 @@ public sealed class KeyReads
             return;
         }
 
-        ulong? expiresIn = value.Expires ? store.RemainingMilliseconds(slots[index], value, now()) : null;
+        ulong? expiresIn = value.Expires && !OmitsExpiry ? store.RemainingMilliseconds(slots[index], value, now()) : null;
         if (value.IsHead || value.IsLarge)
         {
             AnswerHeadOrLarge(store, index, value, expiresIn);

@@ -34,6 +34,24 @@ public sealed class RespReaderTests
     }
 
     [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(10)]
+    [InlineData(9_999)]
+    [InlineData(10_000)]
+    public void Short_and_long_words_are_found_up_to_the_limit_of_a_command(int length)
+    {
+        string[] words = [.. Enumerable.Range(0, 40).Select(i => new string((char)('A' + i), i % 3 == 0 ? length : i))];
+        byte[] bytes = [.. "?"u8, .. RespClient.Encode(words), .. RespClient.Encode("PING")];
+        int commandBytes = RespClient.Encode(words).Length;
+        Assert.Equal(RespFound.TooLarge, new RespReader(commandBytes - 1, 40).Next(bytes.AsMemory(1), out _));
+        Assert.Equal(RespFound.Command, new RespReader(commandBytes, 40).Next(bytes.AsMemory(1), out RespArgs args));
+        Assert.Equal(commandBytes, args.Length);
+        Assert.Equal(words, Enumerable.Range(0, args.Count).Select(args.Text));
+        Assert.Equal(words[2..], Enumerable.Range(0, args.Count - 2).Select(args.From(2).Keep().Text));
+    }
+
+    [Theory]
     [InlineData("*1 / HTTP/1.1\r\n", "invalid multibulk length")]
     [InlineData("*0 / HTTP/1.1\r\n", "invalid multibulk length")]
     [InlineData("*x\r\n", "invalid multibulk length")]

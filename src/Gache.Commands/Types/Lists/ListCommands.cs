@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Commands.Scratch;
 using Gache.Store;
 using static Gache.Commands.CommandTraits;
@@ -67,6 +68,7 @@ internal static class ListCommands
     /// <summary>Returns the index that an argument names, or null if the list has no such element.</summary>
     private static long? IndexIn(long count, long index) => index >= count || index < -count ? null : index < 0 ? count + index : index;
 
+    [SkipLocalsInit]
     private static void Push(CommandContext context, in RespArgs args, ListEnd end, bool creates)
     {
         if (!StoredList.TryOpen(context, args[1], out StoredList list)) return;
