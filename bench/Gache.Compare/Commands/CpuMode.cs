@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Bench.Keys;
 using Gache.Compare.Loads;
 using Gache.Compare.Report;
 using Gache.Compare.Subjects;
@@ -11,6 +12,9 @@ namespace Gache.Compare.Commands;
 internal sealed class CpuMode(Workbench bench, CompareOptions options)
 {
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(0.3);
+
+    /// <summary>The minimal servers. They take part in the plain works of one server.</summary>
+    private static readonly string[] Baselines = [BareRedis, LimitRedis];
 
     private readonly RedisProgram peer = RedisProgram.FindFirst();
     private readonly string tool = RedisBenchmarkLoad.FindTool();
@@ -47,7 +51,9 @@ internal sealed class CpuMode(Workbench bench, CompareOptions options)
             .. await MeasureAsync(costly, nodes: 1, CpuWorks.Fill, stop).ConfigureAwait(false),
         ];
 
-        string[] titles = [.. Builds.Select(static build => build.Name == One ? "gache" : "the other build")];
+        IEnumerable<string> baselines = Baselines.Where(name => rows.Any(row => row.Find(name) is not null));
+        string[] names = [.. Builds.Select(static build => build.Name), .. baselines];
+        string[] titles = [.. names.Select(static name => name == One ? "gache" : name == Other ? "the other build" : name)];
         var table = new MarkdownTable(
         [
             "work", .. titles.Select(title => $"{title} ÷ {peer.Title}"), .. titles.Append(peer.Title).Select(static one => $"{one}, us"),
@@ -56,8 +62,8 @@ internal sealed class CpuMode(Workbench bench, CompareOptions options)
         {
             table.Add(
             [
-                row.Title, .. row.Cells[..^1].Select(cell => cell.CostRatioTo(row.Peer!).Show("0.00")),
-                .. row.Cells.Select(static cell => cell.Microseconds.ToString("N2", CultureInfo.InvariantCulture)),
+                row.Title, .. names.Select(name => row.Find(name)?.CostRatioTo(row.Peer!).Show("0.00") ?? ""),
+                .. names.Append(peer.Name).Select(name => row.Find(name)?.Microseconds.ToString("N2", CultureInfo.InvariantCulture) ?? ""),
             ]);
         }
 
@@ -70,6 +76,13 @@ internal sealed class CpuMode(Workbench bench, CompareOptions options)
     {
         if (works.Length == 0) return [];
         List<(string Name, Target Target)> servers = await StartAsync(nodes, stop).ConfigureAwait(false);
+        if (nodes == 1 && fill is null && works.Any(static work => work.IsPlain))
+        {
+            var minimal = new Contestants(bench, options with { Only = Baselines }, new KeySpace("gache:8000", "", 0), keyCount: 1);
+            foreach (WireSubject one in (await minimal.StartAsync(stop).ConfigureAwait(false)).Cast<WireSubject>())
+                servers.Add((one.Name, new Target(one.Addresses[0], TlsAddress: "", one.Processes)));
+        }
+
         foreach ((_, Target target) in servers)
         {
             using RespConnection connection = await RespConnection.OpenAsync(target.Address, stop).ConfigureAwait(false);
@@ -78,7 +91,7 @@ internal sealed class CpuMode(Workbench bench, CompareOptions options)
             if (fill is not null) await connection.AskAsync(["EVAL", fill, "0"], stop).ConfigureAwait(false);
         }
 
-        RateRow[] rows = [.. works.Select(work => new RateRow(work.Title, [peer.Name], [.. servers.Select(one => CellOf(one, work))]))];
+        RateRow[] rows = [.. works.Select(work => new RateRow(work.Title, [peer.Name], [.. CellsOf(work)]))];
         foreach (RateCell cell in rows.SelectMany(static row => row.Cells))
             for (int i = 0; i < 2; i++) await cell.RunAsync(WarmUp, counts: false, stop).ConfigureAwait(false);
 
@@ -95,8 +108,10 @@ internal sealed class CpuMode(Workbench bench, CompareOptions options)
         bench.RemoveAll();
         return rows;
 
-        RateCell CellOf((string Name, Target Target) server, RedisWork work) =>
-            new(server.Name, server.Target.Processes, new RedisBenchmarkLoad(tool, server.Target.Address, work));
+        IEnumerable<RateCell> CellsOf(RedisWork work) =>
+            from server in servers
+            where work.IsPlain || !Baselines.Contains(server.Name)
+            select new RateCell(server.Name, server.Target.Processes, new RedisBenchmarkLoad(tool, server.Target.Address, work));
     }
 
     /// <summary>Starts each build, and then the peer. Loads go to the leader or the primary.</summary>
