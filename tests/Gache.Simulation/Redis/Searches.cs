@@ -182,6 +182,7 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
             for (int tries = 0; tries < ReadsOfPage; tries++)
             {
                 RedisSocket asked = await AnyNodeAsync(connection).ConfigureAwait(false);
+                if (asked.Session.User != connection.Session.User) asked = connection; // only its own user finds a cursor
                 reply = (await asked.SendAsync($"FT.CURSOR READ {index} {page[1].Number}").ConfigureAwait(false))[0];
                 if (!reply.IsError && asked.Machine != connection.Machine) redis.Count(RedisCounts.Cursors);
                 if (!reply.IsError) break;

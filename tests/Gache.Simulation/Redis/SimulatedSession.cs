@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Commands;
+using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands.Blocked;
 using Gache.Redis;
@@ -44,6 +45,16 @@ internal sealed class SimulatedSession : IClientConnection
     {
         var reply = new RespWriter(written) { IsVersion3 = isVersion3 };
         (this.node, session) = (node, new RedisSession(node.Host, this, reply, node.LogIn(isAdmin), null, null) { Ended = Outcomes.Add });
+    }
+
+    /// <summary>The name of the login. It depends on whether the node knew the users when the session was opened.</summary>
+    public string User
+    {
+        get
+        {
+            session.Login.Identify(out Grant grant);
+            return grant.Name;
+        }
     }
 
     /// <summary>Returns how long the client takes to read the next replies; null if it reads at once.</summary>
