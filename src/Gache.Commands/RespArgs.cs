@@ -45,7 +45,7 @@ public readonly struct RespArgs
         get
         {
             ArgPlace place = places[first + index];
-            return new(bytes, start + place.At, place.Length);
+            return new ReadOnlyMemory<byte>(bytes, start, Length).Slice(place.At, place.Length);
         }
     }
 
@@ -65,7 +65,7 @@ public readonly struct RespArgs
     public ReadOnlySpan<byte> Span(int index)
     {
         ArgPlace place = places[first + index];
-        return new(bytes, start + place.At, place.Length);
+        return new ReadOnlySpan<byte>(bytes, start, Length).Slice(place.At, place.Length);
     }
 
     /// <summary>Returns the length of an argument in bytes.</summary>

@@ -33,6 +33,18 @@ public sealed class RespReaderTests
         }
     }
 
+    [Fact]
+    public void A_wrong_place_cannot_show_the_bytes_of_another_command()
+    {
+        var args = new RespArgs("earlierGETlater"u8.ToArray().AsMemory(7, 3), [new(0, 3), new(3, 5), new(-7, 7)], first: 0, count: 3);
+        Assert.Equal("GET", args.Text(0));
+        Assert.All([1, 2], index =>
+        {
+            Assert.Throws<ArgumentOutOfRangeException>(() => args.Text(index));
+            Assert.Throws<ArgumentOutOfRangeException>(() => args[index]);
+        });
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
