@@ -232,11 +232,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     [SkipLocalsInit]
     public override void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry)
     {
-        if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return;
+        if (!TryReach(key, out int slot) || !TryFind(slot, key, out BlockRecord old)) return;
         ulong due = DueOf(slot, key, expiry);
-        Close(key);
-        int? deferredOld = MayDefer && table.Blocks.TryFind(slot, key.Span, out BlockRecord old)
-            ? Defer(slot, new(key.Span, (ushort)(old.Flags & BlockRecord.HeadFlag), old.Revision, old.Tail, due))
+        Close(key); // the search has saved its collection, so the record stays
+        int? deferredOld = MayDefer
+            ? Defer(slot, new(key.Span, (ushort)(old.Flags & BlockRecord.HeadFlag), old.Revision, old.Tail, due), found: old)
             : null;
         if (TryChange(slot, key, valueBytes: null, deferredOld: deferredOld) && deferredOld is null) table.SetDue(slot, key.Span, due);
     }
@@ -402,10 +402,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <remarks>
     /// A receipt may name a large value. A command may go on reading the items of an old head, and a late change would move them.
     /// </remarks>
-    private int? Defer(int slot, scoped in RecordDraft record, bool endsCommand = false)
+    private int? Defer(int slot, scoped in RecordDraft record, bool endsCommand = false, BlockRecord? found = null)
     {
         if ((deferredKeys ??= new(table, undo)).FindPlace(slot, record) is not { } place) return null;
-        bool exists = table.Blocks.TryFind(slot, record.Key, out BlockRecord old);
+        BlockRecord old = found.GetValueOrDefault();
+        bool exists = found is not null || table.Blocks.TryFind(slot, record.Key, out old);
         if (exists && (old.IsLarge || (old.IsHead && !endsCommand && !CollectionHead.IsCompactIn(old.Tail)))) return null;
         deferredKeys.Add(place, slot, record);
         return exists ? SizeOf(old) : 0;
