@@ -150,7 +150,7 @@ public sealed class CommandCall
         context.Reply.IsVersion3 = Options.IsVersion3;
         (context.Rights, context.Kinds, context.NeedsLeader) = (Options.Rights ?? KeyRights.None, null, false);
         if (context.Stored.IsLong) context.Stored.ReadAhead(Keys());
-        bool hasWatchedChanged = watched.Length > 0 && HasWatchedChanged(context.Stored);
+        bool hasWatchedChanged = HasWatchedChanged(context.Stored);
         if (IsTransaction && hasWatchedChanged)
         {
             context.Reply.NullArray();
@@ -174,7 +174,7 @@ public sealed class CommandCall
 
         context.EndCall();
         NeedsLeader |= context.NeedsLeader;
-        return hasWatchedChanged || (watched.Length > 0 && !IsTransaction && HasWatchedChanged(context.Stored));
+        return hasWatchedChanged || (!IsTransaction && HasWatchedChanged(context.Stored));
     }
 
     /// <summary>Finds the slot, the size and the kind of the call.</summary>

@@ -312,7 +312,7 @@ internal sealed class RedisHost : IDisposable
     /// <summary>Called once for each command, after its reply was written. The row is null for an unknown command.</summary>
     public void Ended(RedisSession session, RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)
     {
-        if (command?.NameWith(args) is { } name && !ReferenceEquals(name, session.Details.LastCommand)) session.Details.LastCommand = name;
+        if (command is not null) session.Details.LastCommand = command.NameWith(args);
         Counters.Count(command, outcome.Error, microseconds, isProbe: outcome.Error is { } error && Probes.Expect(args, error));
         session.OwnCounters?.Count(command, outcome.Error, microseconds);
         if (Sentinel is null) CountOutcome(session, command, args, outcome);

@@ -189,8 +189,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void BeginCommand(int slot, SlotSet? outdated, ReadOnlyMemory<byte> onlyKey = default)
     {
         (FirstSlot, workBefore, SpansSlots, ShowsHeldDate, hasReachedOnlyKey) = (slot, work, false, false, false);
-        if (!ReferenceEquals(without, outdated)) without = outdated;
-        (linking, HoldsDates, Awaited, named, OnlyKey) = (null, false, null, null, onlyKey);
+        (without, linking, HoldsDates, Awaited, named, OnlyKey) = (outdated, null, false, null, null, onlyKey);
         if (guessed is not null || guessedBefore is not null) (guessedBefore, guessed) = (IsLong ? guessed : null, null);
         blockingReadsBefore = store.Pager.BlockingReads;
         maxWork = !IsLong ? MaxCommandWork : Limits is null ? MaxUnmeasuredWork : EndlessWork;
