@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace Gache.Redis.Sessions;
 
 /// <summary>Keeps finished runs for the next commands, so that an idle session needs none. Any thread may use it.</summary>
@@ -8,9 +6,9 @@ namespace Gache.Redis.Sessions;
 /// <param name="maxIdleRuns">The most runs that are kept (P10).</param>
 internal sealed class RunPool(RedisHost host, int keptCommands, int maxIdleRuns)
 {
-    private readonly ConcurrentQueue<CommandRun> idle = new();
+    private readonly Lock gate = new();
+    private readonly Stack<CommandRun> idle = new(); // the last one is still in the processor's cache
     private CommandRun? warm; // commands that never wait all use this one
-    private int freePlaces = maxIdleRuns - 1;
 
     /// <summary>The commands for which each run keeps its objects.</summary>
     public int KeptCommands => keptCommands;
@@ -19,9 +17,12 @@ internal sealed class RunPool(RedisHost host, int keptCommands, int maxIdleRuns)
     public CommandRun Rent()
     {
         if (warm is not null && Interlocked.Exchange(ref warm, null) is { } last) return last;
-        if (!idle.TryDequeue(out CommandRun? run)) return new CommandRun(host, this);
-        Interlocked.Increment(ref freePlaces);
-        return run;
+        lock (gate)
+        {
+            if (idle.TryPop(out CommandRun? run)) return run;
+        }
+
+        return new CommandRun(host, this);
     }
 
     /// <summary>Takes a run back. Nothing may still be at work for its commands.</summary>
@@ -29,7 +30,9 @@ internal sealed class RunPool(RedisHost host, int keptCommands, int maxIdleRuns)
     {
         run.Clear();
         if (warm is null && Interlocked.CompareExchange(ref warm, run, null) is null) return;
-        if (Interlocked.Decrement(ref freePlaces) >= 0) idle.Enqueue(run);
-        else Interlocked.Increment(ref freePlaces);
+        lock (gate)
+        {
+            if (idle.Count < maxIdleRuns - 1) idle.Push(run);
+        }
     }
 }
