@@ -27,7 +27,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     private const int EnoughBytes = 4 << 20;
     private const int KeptBytes = 64 * 1024;
-    private const int KeptEffectsBytes = 1 << 20; // a new buffer for each batch of large values would cause full collections
+    private const int KeptEffectsBytes = 1 << 20;
     private const int KeptKeys = 64;
 
     /// <summary>The work of a change: it is made, undone, and made again by apply.</summary>
@@ -319,10 +319,13 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         table.Removed.EndRehearsal();
         Invariant.Holds(table.RehearsedChecksum == 0, "a rehearsal has not taken all of its changes back");
         byte[][] entries = needsEntry || effects.Length > 0 || parts.Count > 0 ? EncodeEntries() : [];
-        effects.ClearAndTrim(KeptEffectsBytes);
+        effects.ClearAndTrim(2 * EnoughBytes); // a new buffer for each batch of large values would cause full collections
         receipts.ClearAndTrim(KeptBytes);
         return entries;
     }
+
+    /// <summary>Frees the buffer that batches of large values have left. Call this now and then, between two rehearsals.</summary>
+    public void Trim() => effects.ClearAndTrim(KeptEffectsBytes);
 
     /// <summary>Ends a <see cref="MoveScope"/>.</summary>
     internal void EndMove(long growthBefore) => tally.NoteMove(growth - growthBefore);
@@ -373,11 +376,14 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private void PutOrdinary(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
     {
         if (!TryReach(key, out int slot)) return;
-        ulong due = DueOf(slot, key, expiry);
-        ulong revision = KeyVersion.Pending;
-        if (Planted.Is(PlantedFault.RehearsedRevisionKept) && TryFind(slot, key, out BlockRecord old)) revision = old.Revision;
+        bool keepsExpiry = expiry.Kind == ExpiryKind.Keep, keepsRevision = Planted.Is(PlantedFault.RehearsedRevisionKept);
+        bool isPacked = PackedValue.HasMagic(value); // strings are seldom alike, so they get no splice
+        BlockRecord? old = (keepsExpiry || isPacked || keepsRevision) && TryFind(slot, key, out BlockRecord found) ? found : null;
+        ulong due = keepsExpiry ? old?.Due ?? 0 : DueOf(slot, key, expiry);
+        ulong revision = keepsRevision ? old?.Revision ?? KeyVersion.Pending : KeyVersion.Pending;
         DropItemsOf(slot, key);
-        TryStore(slot, key, new(key.Span, flags: 0, revision, value, due), splice: SpliceOf(slot, key, value));
+        ValueSplice? splice = isPacked && old is { IsHead: false } packed ? SpliceOf(key, packed, value) : null;
+        TryStore(slot, key, new(key.Span, flags: 0, revision, value, due), splice: splice, found: old);
     }
 
     /// <summary>Gives a key its record, or removes it for an absent one. Returns false if the command is refused.</summary>
@@ -387,12 +393,13 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="edited">See <see cref="ChangedKey.Edited"/>.</param>
     /// <param name="splice">See <see cref="ChangedKey.Splice"/>.</param>
     /// <param name="endsCommand">True if the command holds no bytes of the store any more.</param>
+    /// <param name="found">The key's present record, if the caller has it.</param>
     [SkipLocalsInit]
     private bool TryStore(
         int slot, ReadOnlyMemory<byte> key, scoped in RecordDraft record, CompactItems? edited = null, ValueSplice? splice = null,
-        bool endsCommand = false)
+        bool endsCommand = false, BlockRecord? found = null)
     {
-        int? deferredOld = MayDefer ? Defer(slot, record, endsCommand) : null;
+        int? deferredOld = MayDefer ? Defer(slot, record, endsCommand, found) : null;
         if (!TryChange(slot, key, record.Tail.Length, copiedBytes: null, edited, splice, deferredOld)) return false;
         if (deferredOld is null) table.Store(slot, record);
         return true;
@@ -421,12 +428,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             table.SetStringRecord(slot, key.Span, KeyVersion.Pending, value, due);
     }
 
-    /// <summary>Returns the splice from a key's present value to a packed one. Strings are seldom alike, so they get none.</summary>
+    /// <summary>Returns the splice from a key's present value to a packed one.</summary>
     /// <remarks>The old value must not have expired, because apply would delete it first.</remarks>
-    private ValueSplice? SpliceOf(int slot, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value)
+    private ValueSplice? SpliceOf(ReadOnlyMemory<byte> key, BlockRecord old, ReadOnlySpan<byte> value)
     {
-        if (!PackedValue.HasMagic(value)) return null;
-        if (!TryFind(slot, key, out BlockRecord old) || old.IsHead) return null;
         bool isLarge = Math.Max(old.ValueLength, value.Length) > BlockRecord.InlineBytesMax;
         return isLarge && Store.NeedsWholeValues(key.Span) ? null : ValueSplice.Between(old.Value, value);
     }

@@ -16,8 +16,8 @@ namespace Gache.Store.Effects;
 /// </remarks>
 internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
 {
-    private const int KeptBytes = 256 * 1024;
     private const int ChunkBytes = 1_000_000;
+    private const int KeptBytes = 1 << 20; // a whole chunk, because a new buffer for each rehearsal would cause full collections
     private const int RecordsAhead = 128;
 
     private readonly Stack<byte[]> chunks = new();
