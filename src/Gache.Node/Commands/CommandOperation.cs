@@ -17,7 +17,7 @@ namespace Gache.Node.Commands;
 internal sealed class CommandOperation() : ShardOperation(null!, null, default)
 {
     private ReadAnswer held;
-    private CommandCall? own; // of a single command; the next one uses it again
+    private CommandCall? own; // of a single command, as it has arrived
 
     /// <summary>The command; the default for a transaction.</summary>
     public Invocation Command => Call is { IsTransaction: false } call ? call.Commands[0] : default;
@@ -63,6 +63,9 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     /// <summary>The bytes of the reply, or of a value that was read if it is a copy and not the store's own memory.</summary>
     public int CopiedBytes => held.MustDispose ? 0 : Result.Value.Length;
 
+    /// <summary>True if the call of <see cref="BeginCommand"/> has its reply. A request that has failed may still refer to it.</summary>
+    public bool HasFinishedItsCall => Result.Kind == ShardResultKind.Replied && Call == own;
+
     /// <inheritdoc/>
     protected override Rights Needs
     {
@@ -104,16 +107,11 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     }
 
     /// <summary>Makes a new or forgotten object the operation of a single command.</summary>
-    /// <param name="permit">The permit for the command.</param>
-    /// <param name="command">The command.</param>
-    /// <param name="options">The options of its connection.</param>
-    /// <param name="watched">The watched keys among the command's keys; null for none.</param>
-    public CommandOperation Begin(Permit permit, in Invocation command, in CallOptions options, WatchedKey[]? watched = null)
-    {
-        if (own is null) own = new CommandCall([command], watched) { Options = options };
-        else own.Renew(command, options, watched);
-        return Begin(permit, own);
-    }
+    public CommandOperation Begin(Permit permit, in Invocation command, in CallOptions options) =>
+        BeginCommand(permit, new CommandCall([command]) { Options = options });
+
+    /// <summary>Does the same, given the call of that command.</summary>
+    public CommandOperation BeginCommand(Permit permit, CommandCall call) => Begin(permit, own = call);
 
     /// <summary>Makes a new or forgotten object the operation of a call.</summary>
     public CommandOperation Begin(Permit permit, CommandCall call)
@@ -182,11 +180,8 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     /// <summary>Forgets the command and its result, so that the object keeps no memory.</summary>
     public void Forget()
     {
-        if (Result.Kind == ShardResultKind.Replied && Call == own) own?.Forget();
-        else own = null; // a request that has failed may still refer to it
-
         Reopen();
-        (Permit, Call, Deadline, Turn) = (null!, null, null, default);
+        (Permit, Call, own, Deadline, Turn) = (null!, null, null, null, default);
     }
 
     /// <inheritdoc/>

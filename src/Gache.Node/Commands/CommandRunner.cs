@@ -159,6 +159,35 @@ internal sealed class CommandRunner
         return request.End();
     }
 
+    /// <summary>Returns true if a call may go straight to this node's replica, at a level of <see cref="Router.LevelHere"/>.</summary>
+    public bool IsForOwnReplica(CommandCall call, ReadLevel level) =>
+        router.RouteOf(call.Slot, isStaleRead: level == ReadLevel.Stale).Kind == RouteKind.Here
+        && !(level == ReadLevel.LinearizableAtAnyMember && UsesLeadersState(call)) && !RequestWire.IsLarge(call);
+
+    /// <summary>Makes a request for this node's replica. The parameters are those of its constructor, and the client's deadline.</summary>
+    public ShardRequest RequestOf(
+        CommandCall[] calls, BudgetShare share, ReadLevel level, bool isLong, CommandDeadline? deadline, CancellationToken gone,
+        ShardResult[]? ends = null) =>
+        new(calls, share, level, term: 0, isLong, gone, ends)
+        {
+            Outdated = router.Cluster?.Outdated,
+            Parts = Parts,
+            Deadline = deadline,
+            IsRetried = deadline is not null,
+        };
+
+    /// <summary>Gives operations the results of this node's replica. If an operation stays open, all later ones do (P14).</summary>
+    public static void EndAtOwnReplica(List<CommandOperation> operations, ShardResult[] ends)
+    {
+        int handedBack = CommandOperation.DeferHandedBack(operations, ends, out _);
+        for (int i = 0; i < handedBack; i++)
+        {
+            // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
+            if (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown)) return;
+            operations[i].End(ends[i]);
+        }
+    }
+
     /// <summary>Returns the turn at this node's shard, and leaves as many operations as fit. None is held for another shard.</summary>
     private static ValueTask<Turn> TakeTurnAsync(
         ClientTurns? turns, ref List<CommandOperation> open, in RunOptions options, out bool mustWait)
@@ -200,16 +229,6 @@ internal sealed class CommandRunner
             return operation.IsDone || !operation.LacksMemory;
         });
 
-    private ShardRequest RequestOf(
-        CommandCall[] calls, BudgetShare share, ReadLevel level, bool isLong, CommandDeadline? deadline, CancellationToken gone) =>
-        new(calls, share, level, term: 0, isLong, gone)
-        {
-            Outdated = router.Cluster?.Outdated,
-            Parts = Parts,
-            Deadline = deadline,
-            IsRetried = deadline is not null,
-        };
-
     /// <summary>Returns the calls of operations if all may go straight to this node's replica; else null.</summary>
     private CommandCall[]? CallsForOwnReplica(List<CommandOperation> operations, ReadLevel level)
     {
@@ -217,27 +236,13 @@ internal sealed class CommandRunner
         for (int i = 0; i < calls.Length; i++)
         {
             calls[i] = operations[i].Call!;
-            if (router.RouteOf(operations[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return null;
-            if (level == ReadLevel.LinearizableAtAnyMember && UsesLeadersState(calls[i])) return null;
+            if (!IsForOwnReplica(calls[i], level)) return null;
 
             // The try of an XREAD must end its wake-up.
             if (level == ReadLevel.LinearizableAtAnyMember && operations[i].MayBeHeld) return null;
-            if (RequestWire.IsLarge(calls[i])) return null;
         }
 
         return calls;
-    }
-
-    /// <summary>Gives operations the results of this node's replica. If an operation stays open, all later ones do (P14).</summary>
-    private static void EndAtOwnReplica(List<CommandOperation> operations, ShardResult[] ends)
-    {
-        int handedBack = CommandOperation.DeferHandedBack(operations, ends, out _);
-        for (int i = 0; i < handedBack; i++)
-        {
-            // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
-            if (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown)) return;
-            operations[i].End(ends[i]);
-        }
     }
 
     private static bool UsesLeadersState(CommandCall call)

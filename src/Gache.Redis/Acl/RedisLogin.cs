@@ -217,17 +217,22 @@ internal sealed class RedisLogin(
     /// <summary>Returns the permit for a command, or the error.</summary>
     public static Permit? Authorize(Grant grant, in Invocation invocation, out RespError? error)
     {
+        Permit present = grant.Present; // it ends if the user gets other rules during the checks
+        bool isSmall = invocation.Args is { Count: <= MaxUnmeteredArguments, Length: <= StoreLimits.MaxLongNameBytes };
+        RespError? why = error = grant.IsOpen && isSmall ? null : Check(grant, invocation);
+        return why is null && !invocation.Row.IsForAll ? present : null;
+    }
+
+    private static RespError? Check(Grant grant, in Invocation invocation)
+    {
         var command = (RedisCommand)invocation.Row;
         RespArgs args = invocation.Args;
-        Permit present = grant.Present; // it ends if the user gets other rules during the checks
         bool isOfApplication = grant.Scope.IsApplication && !command.IsForAll;
         RespError? why = args.Count > MaxUnmeteredArguments ? CheckManyArguments(command, args) : null;
         if (isOfApplication) why ??= CheckForApplication(grant, command, args);
-        why ??= grant.User.Rules is { } rules && !command.IsForAll
+        return why ?? (grant.User.Rules is { } rules && !command.IsForAll
             ? CheckRules(grant, rules, invocation)
-            : CheckRights(grant, command, args, isOfApplication);
-        error = why;
-        return why is null && !command.IsForAll ? present : null;
+            : CheckRights(grant, command, args, isOfApplication));
     }
 
     private static RespError? CheckManyArguments(RedisCommand command, in RespArgs args) =>

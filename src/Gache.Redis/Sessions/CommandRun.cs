@@ -26,14 +26,17 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private const int MaxCopyBytes = 2 * 1024;
 
     private readonly PlainRun plain = new(host, pool.KeptCommands);
-    private readonly List<PlannedCommand> commands = []; // empty while plain commands need no operations
-    private readonly List<CommandOperation> operations = []; // of the commands that are not refused
+    private readonly CallRun calls = new(host, pool.KeptCommands); // of the commands that are not refused, unless they are plain
+    private readonly List<PlannedCommand> commands = []; // empty on the shortcut, which needs no operations
+    private readonly List<CommandOperation> operations = []; // one for each call
     private readonly List<CommandOperation> keptOperations = []; // the first ones are in use
     private readonly BudgetShare copying = new(host.Running); // while the replica or the leader reads
     private RedisSession session = null!;
+    private Permit permit = null!; // for all commands
     private Turn turn; // of the first request to this node's shard; the runner takes all later ones
     private int first, end; // the commands among those that have arrived
-    private bool isPlain, hasWrites;
+    private bool isPlain;
+    private bool isShortcut; // also after the commands have left it
     private bool isDeadlineStarted; // by the search for the first command's script, or by the wait for the turn
     private int droppedBytes; // of a forwarded reply that has found no memory
     private long? blockingTimeout; // if the run is one command that may wait for items
@@ -62,8 +65,11 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         isPlain = unknown is null && !isLate && session.RowAt(first) is { IsPlain: true } row
             && plain.CountCandidates(session, row) is > 0 and var count
             && plain.TryTake(session, plain.HasWrites ? count : ReserveCopies(count), grant);
+        permit = isPlain ? plain.Permit : grant.Present; // it ends if a right is lost during the checks
         if (!isPlain) Plan(grant, unknown, foundScript);
-        end = first + (isPlain ? plain.Count : commands.Count);
+        isShortcut = isPlain || MayCallsTakeShortcut();
+        if (!isShortcut) AddOperations();
+        end = first + (isPlain ? plain.Count : isShortcut ? calls.Count : commands.Count);
         if (isLate) operations.ForEach(static one => one.FailAsLate());
         if (host.Monitor.IsOn) ShowToMonitors();
         return end > first;
@@ -74,8 +80,9 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     public ValueTask BeginAsync()
     {
         began = host.Timer.Now;
-        if (!isPlain) return blockingTimeout is null && NeedsRound() ? BeginRoundAsync() : default;
+        if (!isShortcut) return blockingTimeout is null && NeedsRound() ? BeginRoundAsync() : default;
         StartDeadline();
+        if (!isPlain) return ArmIfWaiting(calls.RunAsync(permit));
         if (plain.HasWrites) session.Written.AddOwn();
         return ArmIfWaiting(plain.RunAsync(copying));
     }
@@ -83,19 +90,20 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     /// <summary>Executes the rest, writes the replies, and gives the run back. Plain reads may be left for the next run.</summary>
     public ValueTask EndAsync()
     {
-        if (!isPlain) return RunRoundsAsync(hasRun: round is not null);
-        bool isUsual = plain.HasGoneWell();
+        if (!isShortcut) return RunRoundsAsync(hasRun: round is not null);
+        bool isUsual = isPlain ? plain.HasGoneWell() : calls.EndRequest(session);
         if (isUsual) turn.End(hasProgress: true);
-        session.Turns.Costs.ForgetReplies();
-        isUsual = isUsual && (plain.HasWrites || plain.Permit.SurelyHolds);
+        if (isPlain) session.Turns.Costs.ForgetReplies();
+        isUsual = isUsual && ((isPlain && plain.HasWrites) || permit.SurelyHolds);
         if (!isUsual || (session.Deadline.IsArmed && !session.Deadline.TryDisarm())) return LeaveShortcutAsync();
-        plain.Reply(session, host.Timer.Now - began);
+        if (isPlain) plain.Reply(session, host.Timer.Now - began);
+        else calls.Reply(session, host.Timer.Now - began);
         session.EndRun();
         return default;
     }
 
     /// <summary>Returns the error of an arrived command of this run that was refused when it was planned; else null.</summary>
-    public RespError? RefusalOf(int index) => isPlain ? null : commands[index - first].Error;
+    public RespError? RefusalOf(int index) => isShortcut ? null : commands[index - first].Error;
 
     /// <summary>Returns true if an arrived command belongs to this run, got an error, and has surely changed nothing.</summary>
     public bool HasFailed(int index) => commands.ElementAtOrDefault(index - first)
@@ -105,12 +113,13 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     public void Clear()
     {
         turn.Dispose();
+        calls.Clear(areFree: operations.TrueForAll(static one => one.HasFinishedItsCall));
         foreach (CommandOperation operation in operations) operation.Forget();
         operations.Clear();
         commands.Clear();
         plain.Clear();
         ReleaseCopies();
-        (session, turn, round, hasWrites, blockingTimeout, droppedBytes) = (null!, default, null, false, null, 0);
+        (session, permit, turn, round, blockingTimeout, droppedBytes) = (null!, null!, default, null, null, 0);
         int kept = pool.KeptCommands;
         if (keptOperations.Count > kept) keptOperations.RemoveRange(kept, keptOperations.Count - kept);
         if (commands.Capacity > kept) (operations.Capacity, commands.Capacity, keptOperations.Capacity) = (0, 0, kept);
@@ -121,6 +130,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     {
         turn.Dispose();
         foreach (CommandOperation operation in operations) operation.Release();
+        calls.Dispose();
         copying.Dispose();
     }
 
@@ -152,7 +162,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             }
 
             Invocation invocation = session.InvocationOf(command!, args);
-            Permit? permit = (error ??= unknown) is null ? RedisLogin.Authorize(grant, invocation, out error) : null;
+            if ((error ??= unknown) is null) RedisLogin.Authorize(grant, invocation, out error);
             error ??= session.MovedTo(invocation);
             if (error is null && command!.Applications.Level > 0) error = command.Applications.ErrorOfLevel(session, command);
             if (error is null && command!.Script != ScriptArgument.None)
@@ -164,6 +174,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             if (error is not null)
             {
                 session.Queue?.IsBroken = true;
+                AddOperations(); // of the commands before it
                 commands.Add(new PlannedCommand(command, null, error) { HasWrongScript = invocation.Script?.Error?.IsTemporary is false });
                 continue;
             }
@@ -172,10 +183,14 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             if (timeout is not null && at > first) return;
             blockingTimeout = timeout;
             if (timeout is not null) options = session.Options;
-            if (command.ReachOf is null) Add(invocation, permit!, options);
-            else Add(invocation, permit!, options with { Rights = grant.KeyRights });
+            if (command.ReachOf is null) Add(invocation, options);
+            else Add(invocation, options with { Rights = grant.KeyRights });
         }
     }
+
+    /// <summary>Returns true if no command is refused or blocks, and if this node's replica may get all their calls at once.</summary>
+    private bool MayCallsTakeShortcut() => calls.Count > 0 && commands.Count == 0 && blockingTimeout is null && turn.IsHeld
+        && permit.SurelyHolds && calls.TryTake(session) && (calls.HasWrites || ReserveCopies(calls.Count) == calls.Count);
 
     /// <summary>Returns the script of an arrived command, if it is at hand.</summary>
     private Script? ScriptOf(in Invocation command, int at, Script? ofFirst) =>
@@ -188,14 +203,19 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private RespError ErrorWithoutJson(RedisCommand command, in RespArgs args) =>
         !host.Node.KnowsSettings && command.Takes(args.Count) ? RedisErrors.Starting : MissingCommands.ErrorOf(args, isTurnedOff: true);
 
-    private void Add(in Invocation command, Permit permit, in CallOptions options)
+    private void Add(in Invocation command, in CallOptions options) => calls.Add(command, options, session.Watch.MissingKeysOf(command));
+
+    /// <summary>Gives an operation to each call that has none.</summary>
+    private void AddOperations()
     {
-        if (operations.Count == keptOperations.Count) keptOperations.Add(new CommandOperation());
-        CommandOperation operation = keptOperations[operations.Count].Begin(permit, command, options, session.Watch.MissingKeysOf(command));
-        operation.Deadline = session.Deadline;
-        operations.Add(operation);
-        commands.Add(new PlannedCommand((RedisCommand)command.Row, operation, null));
-        hasWrites |= command.Row.IsWrite;
+        for (int i = operations.Count; i < calls.Count; i++)
+        {
+            if (i == keptOperations.Count) keptOperations.Add(new CommandOperation());
+            CommandOperation operation = keptOperations[i].BeginCommand(permit, calls[i]);
+            operation.Deadline = session.Deadline;
+            operations.Add(operation);
+            commands.Add(new PlannedCommand((RedisCommand)calls[i].Commands[0].Row, operation, null));
+        }
     }
 
     private void StartDeadline()
@@ -204,13 +224,17 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         isDeadlineStarted = false;
     }
 
-    /// <summary>Gives plain commands their operations, and joins the general route, because something is unusual.</summary>
+    /// <summary>Gives the commands their operations, and joins the general route, because something is unusual.</summary>
     private async ValueTask LeaveShortcutAsync()
     {
-        for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.ReadOptions);
+        for (int i = first; isPlain && i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), session.ReadOptions);
+        AddOperations();
         ReadLevel? again = plain.LevelForItems;
-        plain.End(operations);
-        if (!operations[0].IsDone) await ExecuteAsync(plain.Own, operations, again).ConfigureAwait(false);
+        if (isPlain) plain.End(operations);
+        else calls.End(operations);
+        IShard own = isPlain ? plain.Own : calls.Own;
+        if (!isPlain && operations[0].LacksMemory) again = calls.LevelFor(session, own); // the runner waits for this node's memory
+        if (!operations[0].IsDone) await ExecuteAsync(own, operations, again).ConfigureAwait(false);
         turn.End(operations[0].Result.ShowsProgress);
         HoldReplies(operations);
         await RunRoundsAsync(hasRun: true).ConfigureAwait(false);
@@ -223,14 +247,14 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         StartDeadline();
         bool overtakes = Planted.Is(PlantedFault.WriteOvertakesLocalRead) && host.Router.ReadsAsFollower(own)
             && open is [{ Command.Row.IsWrite: false }, { Command.Row.IsWrite: true }, ..];
-        return overtakes ? OvertakeAsync(own, open) : SendAsync(own, open, hasWrites ? ReadLevel.Linearizable : session.LevelOfReads(own));
+        return overtakes ? OvertakeAsync(own, open) : SendAsync(own, open, calls.LevelFor(session, own));
     }
 
     /// <summary>A planted fault: executes the first operation, which is a read, after the others.</summary>
     private async ValueTask OvertakeAsync(IShard own, List<CommandOperation> open)
     {
         await ExecuteAsync(own, open[1..], level: null).ConfigureAwait(false);
-        (round, hasWrites) = ((own, open[..1]), false);
+        round = (own, open[..1]);
         await SendAsync(own, round.Value.Open, session.LevelOfReads(own)).ConfigureAwait(false);
     }
 
@@ -289,7 +313,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         if (session.Next == end || session.IsEnding) return false; // a client that was disconnected may have written newer values
 
         // Plain reads that are all open take the shortcut again in the next run, because it copies no large values.
-        return !isPlain || hasWrites || operations.FindIndex(session.Next - first, static one => one.IsDone) >= 0;
+        return !isPlain || calls.HasWrites || operations.FindIndex(session.Next - first, static one => one.IsDone) >= 0;
     }
 
     /// <summary>Returns the open operations that may run next, and this node's shard; null if there are none.</summary>
@@ -299,7 +323,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             operations.Exists(static one => one.IsDone) ? operations.FindAll(static one => !one.IsDone) : operations;
         if (open.Count == 0) return null;
         if (host.Shard is { } own)
-            return (own, !hasWrites && ReserveCopies(open.Count) is var reads && reads < open.Count ? open.GetRange(0, reads) : open);
+            return (own, !calls.HasWrites && ReserveCopies(open.Count) is var reads && reads < open.Count ? open[..reads] : open);
 
         foreach (CommandOperation operation in open) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
         return null;
@@ -317,7 +341,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     {
         var options = new RunOptions(mayGoOn ??= MayGoOn)
         {
-            Level = level, IsStaleWithoutLeader = !hasWrites && session.AcceptsStaleReads, ReplyMemory = session.ReplyMemory,
+            Level = level, IsStaleWithoutLeader = !calls.HasWrites && session.AcceptsStaleReads, ReplyMemory = session.ReplyMemory,
             Turn = turn,
         };
         long expectedBytes = Math.Max(droppedBytes, ExpectedForwardedBytes(own, open[0]));
@@ -350,7 +374,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     /// <summary>Returns the likely size of a reply that another node will send; 0 if this node makes it, within its own budget.</summary>
     private long ExpectedForwardedBytes(IShard own, CommandOperation operation) =>
         session.Turns.Costs.ReplyBytes > host.FlushAt && !operation.Key.IsEmpty
-        && (host.Router.IsOfOtherShard(operation.Slot) || (hasWrites && own.Status.Role != ReplicaRole.Leader))
+        && (host.Router.IsOfOtherShard(operation.Slot) || (calls.HasWrites && own.Status.Role != ReplicaRole.Leader))
             ? session.Turns.Costs.ReplyBytes
             : 0;
 

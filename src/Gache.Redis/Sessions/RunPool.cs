@@ -8,7 +8,6 @@ internal sealed class RunPool(RedisHost host, int keptCommands, int maxIdleRuns)
 {
     private readonly Lock gate = new();
     private readonly Stack<CommandRun> idle = new(); // the last one is still in the processor's cache
-    private CommandRun? warm; // commands that never wait all use this one
 
     /// <summary>The commands for which each run keeps its objects.</summary>
     public int KeptCommands => keptCommands;
@@ -16,7 +15,6 @@ internal sealed class RunPool(RedisHost host, int keptCommands, int maxIdleRuns)
     /// <summary>Returns an empty run.</summary>
     public CommandRun Rent()
     {
-        if (warm is not null && Interlocked.Exchange(ref warm, null) is { } last) return last;
         lock (gate)
         {
             if (idle.TryPop(out CommandRun? run)) return run;
@@ -29,10 +27,9 @@ internal sealed class RunPool(RedisHost host, int keptCommands, int maxIdleRuns)
     public void Return(CommandRun run)
     {
         run.Clear();
-        if (warm is null && Interlocked.CompareExchange(ref warm, run, null) is null) return;
         lock (gate)
         {
-            if (idle.Count < maxIdleRuns - 1) idle.Push(run);
+            if (idle.Count < maxIdleRuns) idle.Push(run);
         }
     }
 }

@@ -90,7 +90,7 @@ public sealed class GoneClientTests
         using RespClient producer = await RespClient.OpenAsync(node.EndPoint);
         RespArgs args = Replies.ToArgs(RespClient.Encode("BLPOP", "jobs", "0"));
         var pop = new Invocation(CommandTable.Find("BLPOP"u8)!, args);
-        CommandOperation step = new CommandOperation().Begin(TestNode.Free, pop, new CallOptions(false, 1_000, 1_000), null);
+        CommandOperation step = new CommandOperation().Begin(TestNode.Free, pop, new CallOptions(false, 1_000, 1_000));
         int checks = 0, away = 1;
         bool IsAway() => Interlocked.Increment(ref checks) > 0 && Volatile.Read(ref away) == 1;
         Task blocked = new BlockedCommand(piped.Server.Runner.Blocking, node.Shard, step, 0) { IsAway = IsAway }.RunAsync();

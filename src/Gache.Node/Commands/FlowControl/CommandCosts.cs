@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Node.Requests;
 using Gache.Primitives;
 
 namespace Gache.Node.Commands.FlowControl;
@@ -32,31 +33,50 @@ internal sealed class CommandCosts(ScriptTimes scripts)
     /// <summary>Learns from the operations that have got a reply.</summary>
     public void Learn(List<CommandOperation> operations)
     {
-        (long time, int timed, long bytes, int answered) = (0, 0, 0, 0);
+        var sums = default(Sums);
         foreach (CommandOperation operation in operations)
-        {
-            if (operation is not { IsDone: true, Call: { Commands.Length: > 0 and var count } call, Result.Value.Length: > 0 }) continue;
-            (bytes, answered) = (bytes + operation.Result.Value.Length, answered + count);
-            int slow = 0; // only the time of the whole call is known
-            for (int i = 0; i < count; i++) slow += IsFast(call.Commands[i].Row) ? 0 : 1;
-            for (int i = 0; i < count && slow > 0; i++)
-            {
-                (CommandRow row, RespArgs args) = call.Commands[i];
-                if (IsScript(row, args)) scripts.Learn(args.Span(1), call.RunMicroseconds / slow);
-                else if (!IsFast(row)) (time, timed) = (time + (call.RunMicroseconds / slow), timed + 1);
-            }
-        }
+            if (operation is { IsDone: true, Call: { } call }) Note(ref sums, call, operation.Result.Value.Length);
 
-        if (timed > 0) runMicroseconds = (time / timed, runMicroseconds.Last);
-        if (answered > 0) ReplyBytes = bytes / answered;
+        Learn(sums);
     }
 
-    /// <summary>Records that commands have taken the shortcut, which copies no large replies.</summary>
+    /// <summary>Learns from the calls that have got a reply.</summary>
+    public void Learn(ReadOnlySpan<CommandCall> calls, ReadOnlySpan<ShardResult> ends)
+    {
+        var sums = default(Sums);
+        for (int i = 0; i < calls.Length; i++) Note(ref sums, calls[i], ends[i].Value.Length);
+        Learn(sums);
+    }
+
+    /// <summary>Records that commands were plain. Their shortcut copies no large replies.</summary>
     public void ForgetReplies() => ReplyBytes = 0;
 
     private static bool IsScript(CommandRow row, in RespArgs args) => row.Script != ScriptArgument.None && args.Count > 1;
 
     private static bool IsFast(CommandRow row) => row.Plain is not null || row.Has(CommandTraits.Fast);
+
+    private void Note(ref Sums sums, CommandCall call, int replyBytes)
+    {
+        int count = call.Commands.Length, slow = 0; // only the time of the whole call is known
+        if (count == 0 || replyBytes == 0) return;
+        (sums.Bytes, sums.Answered) = (sums.Bytes + replyBytes, sums.Answered + count);
+        for (int i = 0; i < count; i++) slow += IsFast(call.Commands[i].Row) ? 0 : 1;
+        for (int i = 0; i < count && slow > 0; i++)
+        {
+            (CommandRow row, RespArgs args) = call.Commands[i];
+            if (IsScript(row, args)) scripts.Learn(args.Span(1), call.RunMicroseconds / slow);
+            else if (!IsFast(row)) (sums.Time, sums.Timed) = (sums.Time + (call.RunMicroseconds / slow), sums.Timed + 1);
+        }
+    }
+
+    private void Learn(in Sums sums)
+    {
+        if (sums.Timed > 0) runMicroseconds = (sums.Time / sums.Timed, runMicroseconds.Last);
+        if (sums.Answered > 0) ReplyBytes = sums.Bytes / sums.Answered;
+    }
+
+    /// <summary>The time of the commands that are timed, and the bytes of the replies to those that are answered.</summary>
+    private record struct Sums(long Time, int Timed, long Bytes, int Answered);
 }
 
 /// <summary>The usual run times of scripts and functions, in microseconds. Any thread may use it.</summary>
