@@ -72,7 +72,7 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>True if the command goes to the shard of its keys, and its function's reply is for the client.</summary>
     public bool IsOnKeys => Run is not null && Later is null;
 
-    /// <summary>True for <c>GET</c>, and for writes of a whole string such as <c>SET</c>. Only these may take the shortcut.</summary>
+    /// <summary>True for <c>GET</c>, and for writes of a whole string such as <c>SET</c>. These need no function on the shortcut.</summary>
     public bool IsPlain => Plain is not null || Has(CommandTraits.PlainRead);
 
     /// <summary>True if the command subscribes or unsubscribes.</summary>

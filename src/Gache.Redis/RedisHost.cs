@@ -317,10 +317,10 @@ internal sealed class RedisHost : IDisposable
         session.OwnCounters?.Count(command, outcome.Error, microseconds);
         if (Sentinel is null) CountOutcome(session, command, args, outcome);
         if (node.Top.Sample is { } sample && Sentinel is null)
-            RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
+            RedisSampling.Count(sample, session, command, args, outcome, microseconds);
 
         if (session.Scope.IsApplication && node.Top.SampleOf(session.Scope) is { } own && Sentinel is null)
-            RedisSampling.Count(own, session, command, args, outcome.Error, microseconds);
+            RedisSampling.Count(own, session, command, args, outcome, microseconds);
 
         // Searches and long reads run beside the shard, and hold no other client (P18, P20).
         bool hasHeldShard = session is { RunMicroseconds: >= SlowClientAlarm.LeastMicroseconds, HasRunAtFollower: false };
@@ -336,12 +336,13 @@ internal sealed class RedisHost : IDisposable
     }
 
     /// <summary>Called for each command that an EXEC has executed. The command itself has ended when it was queued.</summary>
-    public void EndedInTransaction(RedisSession session, in Invocation command, in CommandOutcome outcome)
+    public void EndedInTransaction(RedisSession session, in Invocation command, RespError? error, ReadOnlyMemory<byte> reply)
     {
+        CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: reply) : CommandOutcome.OfError(error);
         CountOutcome(session, command.Row, command.Args, outcome);
         Scope scope = command.Scope;
         node.Top.SampleOf(scope)?.CountKeys(command.Database, command.Row, command.Args);
-        if (outcome.Error is not { } error) return;
+        if (error is null) return;
         node.Top.Sample?.CountError(ErrorLabel.Of(command.Row.Name, error), scope);
         if (scope.IsApplication) node.Top.SampleOf(scope)?.CountError(ErrorLabel.Of(command.Row.Name, error), scope);
     }

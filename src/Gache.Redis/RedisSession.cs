@@ -250,10 +250,15 @@ internal sealed class RedisSession : IDisposable
             return default;
         }
 
+        int head = Next; // the first command on keys
+        if (WholeTransaction.EndOf(this, head, row) is not null) row = RowAt(++head);
+        bool isAlone = row is { IsOnKeys: false } || Queue is not null;
+        if (isAlone && ErrorOfForm(row, ArgsAt(Next)) is null) return NodeAnswer.RunAsync(this, row!, ArgsAt(Next));
+
         // The turn comes before the plan, so that a waiting client holds nothing but its commands' bytes.
-        TurnEnd = row is { IsOnKeys: false } || Queue is not null ? Next + 1 : Arrived.Count;
-        if (!NextTurn.IsAtOwnShard(this, row, hasScript: foundScript is not null)) return BeginTurnAsync(default, hasWaited: false);
-        TurnSize size = NextTurn.Measure(this, row, out int end);
+        TurnEnd = isAlone ? Next + 1 : Arrived.Count;
+        if (!NextTurn.IsAtOwnShard(this, head, row, hasScript: foundScript is not null)) return BeginTurnAsync(default, hasWaited: false);
+        TurnSize size = NextTurn.Measure(this, head, row, out int end);
         if (!IsStalled) TurnEnd = end; // in an outage, each turn would wait for its own deadline
         return Turns.TryBegin(size) is { IsHeld: true } turn ? BeginTurnAsync(turn, hasWaited: false) : WaitAndRunTurnAsync(size);
     }
@@ -303,6 +308,13 @@ internal sealed class RedisSession : IDisposable
 
     /// <summary>Returns an arrived command without a copy.</summary>
     public ref readonly RespArgs ArgsAt(int index) => ref CollectionsMarshal.AsSpan(Arrived)[index];
+
+    /// <summary>Returns the error for a command that is unknown, has the wrong arity, or is not possible now; else null.</summary>
+    public RespError? ErrorOfForm(RedisCommand? command, in RespArgs args) => command is null ? MissingCommands.ErrorOf(args)
+        : command.NeedsJson && !host.HasJson ? ErrorWithoutJson(command, args)
+        : !command.Takes(args.Count) ? command.ErrorOfCount(args)
+        : OnlyReceives ? command.ErrorWhileReceiving
+        : null;
 
     /// <summary>Returns true if the next command may wait for items or replicas.</summary>
     public bool MayNextBlock() => Queue is null && RowAt(Next) is { } row && row.Takes(Arrived[Next].Count)
@@ -375,7 +387,8 @@ internal sealed class RedisSession : IDisposable
     public CommandOutcome LateOutcomeOf(int index)
     {
         const string Late = "the node did not answer in time";
-        return run?.RefusalOf(index) is { } refusal ? CommandOutcome.OfError(refusal)
+        return run?.IsQueued(index) is true ? CommandOutcome.Queued
+            : run?.RefusalOf(index) is { } refusal ? CommandOutcome.OfError(refusal)
             : RowAt(index) is not { MayChange: true } command
                 ? CommandOutcome.OfError(new(ErrorKind.Overloaded, $"TRYAGAIN {Late}; nothing was changed"))
             : new(CommandOutcomeKind.Unknown, RedisErrors.OfUnknown(command, Arrived[index], RedisErrors.UnknownBecause(Late)));
@@ -517,6 +530,11 @@ internal sealed class RedisSession : IDisposable
         return isForReplica && !host.Router.IsOfOtherShard(slot) ? null : MovedTo(slot);
     }
 
+    /// <summary>A node that starts may yet find the setting in its log, so its client should retry.</summary>
+    /// <remarks>A probe without arguments must not hear that. Dapr takes any other error than "unknown command" as proof of JSON.</remarks>
+    private RespError ErrorWithoutJson(RedisCommand command, in RespArgs args) =>
+        !host.Node.KnowsSettings && command.Takes(args.Count) ? RedisErrors.Starting : MissingCommands.ErrorOf(args, isTurnedOff: true);
+
     private static bool ShowsSlots(CommandRules rules)
     {
         foreach (AclCommand command in SlotCommands)
@@ -582,6 +600,12 @@ internal sealed class RedisSession : IDisposable
 /// <param name="Reply">The reply, if a shard has encoded it.</param>
 internal readonly record struct CommandOutcome(CommandOutcomeKind Kind, RespError? Error = null, ReadOnlyMemory<byte> Reply = default)
 {
+    /// <summary>The outcome of each command of a <see cref="WholeTransaction"/> before its EXEC.</summary>
+    public static CommandOutcome Queued => new(CommandOutcomeKind.Done) { IsQueued = true };
+
+    /// <summary>True for <see cref="Queued"/>.</summary>
+    public bool IsQueued { get; private init; }
+
     /// <summary>Returns the outcome of a command that got an error.</summary>
     public static CommandOutcome OfError(RespError error, bool isUnknown = false) => new(
         isUnknown ? CommandOutcomeKind.Unknown : error.IsTemporary ? CommandOutcomeKind.Refused : CommandOutcomeKind.Failed,

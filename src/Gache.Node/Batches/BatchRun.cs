@@ -184,7 +184,7 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
             if (first is null) (first, firstPlace) = (line, place);
             hasSeveralPlaces |= place != firstPlace;
             isMixed |= line.Call is { Publishes: true } != first.Call is { Publishes: true }; // a subscriber may read earlier writes
-            isMixed |= line is { Call.IsOnOneSlot: false, IsPart: false } or { Call: { Publishes: true, IsTransaction: true } };
+            isMixed |= line is { Call.IsOnOneSlot: false, IsPart: false } or { Call.IsTransaction: true };
             isMixed |= line.IsRead != first.IsRead && !Planted.IsInFlow(PlantedFault.ReadsBesideWrites);
             return !(hasSeveralPlaces && isMixed);
         }

@@ -110,7 +110,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     public CommandOperation Begin(Permit permit, in Invocation command, in CallOptions options) =>
         BeginCommand(permit, new CommandCall([command]) { Options = options });
 
-    /// <summary>Does the same, given the call of that command.</summary>
+    /// <summary>Does the same, given that command's call. Only such an operation has a <see cref="Key"/> to renew its permit.</summary>
     public CommandOperation BeginCommand(Permit permit, CommandCall call) => Begin(permit, own = call);
 
     /// <summary>Makes a new or forgotten object the operation of a call.</summary>

@@ -219,8 +219,8 @@ internal sealed class RedisLogin(
     {
         Permit present = grant.Present; // it ends if the user gets other rules during the checks
         bool isSmall = invocation.Args is { Count: <= MaxUnmeteredArguments, Length: <= StoreLimits.MaxLongNameBytes };
-        RespError? why = error = grant.IsOpen && isSmall ? null : Check(grant, invocation);
-        return why is null && !invocation.Row.IsForAll ? present : null;
+        error = grant.IsOpen && isSmall ? null : Check(grant, invocation);
+        return error is null && !invocation.Row.IsForAll ? present : null;
     }
 
     private static RespError? Check(Grant grant, in Invocation invocation)

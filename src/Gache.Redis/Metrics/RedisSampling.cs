@@ -30,14 +30,15 @@ internal static class RedisSampling
 
     /// <summary>Counts a command that was answered. The keys of a queued one count when its transaction runs.</summary>
     public static void Count(
-        RequestSample sample, RedisSession session, RedisCommand? command, in RespArgs args, RespError? error, long took)
+        RequestSample sample, RedisSession session, RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long took)
     {
+        RespError? error = outcome.Error;
         string name = command?.Name ?? MissingCommands.FindInRedis(error?.Command?.ToUpperInvariant() ?? "") ?? "other";
         sample.CountRequest(name, LabelOf(session), took, session.RunMicroseconds);
         sample.CountApplication(session.Scope, session.RunMicroseconds);
         if (error is { Code: not ("MOVED" or "ASK") }) sample.CountError(ErrorLabel.Of(name, error), session.Scope);
-        bool isTurnedAway = error is { Code: "MOVED" or "NOAUTH" or "NOPERM" };
-        if (command is not null && session.Queue is null && !isTurnedAway) sample.CountKeys(session.Database, command, args);
+        bool isTurnedAway = error is { Code: "MOVED" or "NOAUTH" or "NOPERM" }, isQueued = session.Queue is not null || outcome.IsQueued;
+        if (command is not null && !isQueued && !isTurnedAway) sample.CountKeys(session.Database, command, args);
     }
 
     private static byte[] LabelOf(RedisSession session) =>

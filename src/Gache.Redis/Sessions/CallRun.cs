@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
+using Gache.Redis.Transactions;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 
@@ -20,6 +21,7 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
     private CommandCall[] sent = []; // the first kept calls. Most pipelines are as long as the last one
     private ShardResult[] ends = [];
     private ShardRequest? request;
+    private bool hasTransaction; // its call cannot be used again
 
     /// <summary>The number of calls.</summary>
     public int Count { get; private set; }
@@ -45,6 +47,14 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
         HasWrites |= command.Row.IsWrite;
     }
 
+    /// <summary>Adds the call of a <see cref="WholeTransaction"/>.</summary>
+    public void AddTransaction(Invocation[] commands, in CallOptions options)
+    {
+        kept.Insert(Count++, new CommandCall(commands) { IsTransaction = true, Options = options });
+        (sent, hasTransaction) = ([], true);
+        HasWrites |= Array.Exists(commands, static command => command.Row.IsWrite);
+    }
+
     /// <summary>Returns the promise that the reads among the calls need at the moment.</summary>
     public ReadLevel LevelFor(RedisSession session, IShard own) => HasWrites ? ReadLevel.Linearizable : session.LevelOfReads(own);
 
@@ -64,12 +74,12 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
         return true;
     }
 
-    /// <summary>Executes the calls. Then call <see cref="EndRequest"/>, and <see cref="Reply"/> or <see cref="End"/>.</summary>
+    /// <summary>Executes the calls. Then call <see cref="TakeResults"/>, and <see cref="Reply"/> or <see cref="End"/>.</summary>
     /// <returns>A task that completes on a thread that must not block.</returns>
     public ValueTask RunAsync(Permit permit) => request!.RunAsync(Own, permit);
 
     /// <summary>Takes the results. Returns true if each call has a reply that is no error, and all fit into one flush.</summary>
-    public bool EndRequest(RedisSession session)
+    public bool TakeResults(RedisSession session)
     {
         ends = request!.End();
         if (replies.Bytes > 0) replies.Become(0);
@@ -92,11 +102,18 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
         for (int i = 0; i < ends.Length; i++)
         {
             ref readonly ShardResult end = ref ends[i];
-            ref readonly Invocation command = ref sent[i].Commands.ItemRef(0);
+            CommandCall call = sent[i];
+            if (call.IsTransaction)
+            {
+                for (int queued = 0; queued <= call.Commands.Length; queued++) WholeTransaction.Confirm(session);
+                WholeTransaction.EndCommands(session, call, end);
+            }
+
             reply.Raw(end.Value.Span);
             if (end.HasChanged) session.Written.AddOwn();
-            session.RunMicroseconds = sent[i].RunMicroseconds;
-            session.End((RedisCommand)command.Row, command.Args, new(CommandOutcomeKind.Done, Reply: end.Value), microseconds);
+            session.RunMicroseconds = call.RunMicroseconds;
+            RedisCommand? row = call.IsTransaction ? session.RowAt(session.Next) : (RedisCommand)call.Commands[0].Row;
+            session.End(row, session.ArgsAt(session.Next), new(CommandOutcomeKind.Done, Reply: end.Value), microseconds);
         }
 
         reply.EndMany();
@@ -111,12 +128,12 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
     }
 
     /// <summary>Forgets the calls and their results.</summary>
-    /// <param name="areFree">False if a request that has failed may still refer to a call.</param>
-    public void Clear(bool areFree)
+    /// <param name="mayBeReused">False if a request that has failed may still refer to a call.</param>
+    public void Clear(bool mayBeReused)
     {
         if (Count == 0) return;
         if (request is not null) Array.Clear(ends);
-        if (areFree && kept.Count <= keptCommands)
+        if (mayBeReused && !hasTransaction && kept.Count <= keptCommands)
         {
             foreach (CommandCall call in CollectionsMarshal.AsSpan(kept)[..Count]) call.Forget();
         }
@@ -127,7 +144,7 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
             (sent, ends) = ([], []);
         }
 
-        (Count, HasWrites, Own, request) = (0, false, null!, null);
+        (Count, HasWrites, hasTransaction, Own, request) = (0, false, false, null!, null);
     }
 
     /// <inheritdoc/>

@@ -29,6 +29,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private readonly CallRun calls = new(host, pool.KeptCommands); // of the commands that are not refused, unless they are plain
     private readonly List<PlannedCommand> commands = []; // empty on the shortcut, which needs no operations
     private readonly List<CommandOperation> operations = []; // one for each call
+    private readonly HashSet<int> queued = []; // the arrived commands of whole transactions, without their EXEC
     private readonly List<CommandOperation> keptOperations = []; // the first ones are in use
     private readonly BudgetShare copying = new(host.Running); // while the replica or the leader reads
     private RedisSession session = null!;
@@ -66,10 +67,10 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             && plain.CountCandidates(session, row) is > 0 and var count
             && plain.TryTake(session, plain.HasWrites ? count : ReserveCopies(count), grant);
         permit = isPlain ? plain.Permit : grant.Present; // it ends if a right is lost during the checks
-        if (!isPlain) Plan(grant, unknown, foundScript);
+        if (!isPlain) Plan(grant, unknown, foundScript, isLate);
         isShortcut = isPlain || MayCallsTakeShortcut();
         if (!isShortcut) AddOperations();
-        end = first + (isPlain ? plain.Count : isShortcut ? calls.Count : commands.Count);
+        end = first + (isPlain ? plain.Count : isShortcut ? calls.Count + queued.Count : commands.Count);
         if (isLate) operations.ForEach(static one => one.FailAsLate());
         if (host.Monitor.IsOn) ShowToMonitors();
         return end > first;
@@ -91,7 +92,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     public ValueTask EndAsync()
     {
         if (!isShortcut) return RunRoundsAsync(hasRun: round is not null);
-        bool isUsual = isPlain ? plain.HasGoneWell() : calls.EndRequest(session);
+        bool isUsual = isPlain ? plain.HasGoneWell() : calls.TakeResults(session);
         if (isUsual) turn.End(hasProgress: true);
         if (isPlain) session.Turns.Costs.ForgetReplies();
         isUsual = isUsual && ((isPlain && plain.HasWrites) || permit.SurelyHolds);
@@ -105,6 +106,9 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     /// <summary>Returns the error of an arrived command of this run that was refused when it was planned; else null.</summary>
     public RespError? RefusalOf(int index) => isShortcut ? null : commands[index - first].Error;
 
+    /// <summary>Returns true if an arrived command belongs to a <see cref="WholeTransaction"/> of this run, and is not its EXEC.</summary>
+    public bool IsQueued(int index) => queued.Count > 0 && queued.Contains(index);
+
     /// <summary>Returns true if an arrived command belongs to this run, got an error, and has surely changed nothing.</summary>
     public bool HasFailed(int index) => commands.ElementAtOrDefault(index - first)
         is { Error: not null } or { Operation: { IsDone: true, IsUnknown: false, Error: not null, Result.HasChanged: false } };
@@ -113,10 +117,11 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     public void Clear()
     {
         turn.Dispose();
-        calls.Clear(areFree: operations.TrueForAll(static one => one.HasFinishedItsCall));
+        calls.Clear(mayBeReused: operations.TrueForAll(static one => one.HasFinishedItsCall));
         foreach (CommandOperation operation in operations) operation.Forget();
         operations.Clear();
         commands.Clear();
+        queued.Clear();
         plain.Clear();
         ReleaseCopies();
         (session, permit, turn, round, blockingTimeout, droppedBytes) = (null!, null!, default, null, null, 0);
@@ -141,7 +146,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
                 session.ShowToMonitors(session.RowAt(at)!, session.Arrived[at], session.Database);
     }
 
-    private void Plan(Grant grant, string? unknown, Script? foundScript)
+    private void Plan(Grant grant, string? unknown, Script? foundScript, bool isLate)
     {
         ReleaseCopies(); // of a shortcut that was not taken
         CallOptions options = session.ReadOptions;
@@ -149,12 +154,15 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         {
             ref readonly RespArgs args = ref session.ArgsAt(at);
             RedisCommand? command = session.RowAt(at);
-            RespError? error = command is null ? MissingCommands.ErrorOf(args)
-                : command.NeedsJson && !host.HasJson ? ErrorWithoutJson(command, args)
-                : !command.Takes(args.Count) ? command.ErrorOfCount(args)
-                : session.OnlyReceives ? command.ErrorWhileReceiving
-                : null;
-            if (error is null && (!command!.IsOnKeys || session.Queue is not null)) return;
+            RespError? error = session.ErrorOfForm(command, args);
+            if (error is null && (!command!.IsOnKeys || session.Queue is not null))
+            {
+                if (unknown is not null || WholeTransaction.EndOf(session, at, command) is not { } exec) return;
+                if (exec >= session.TurnEnd || !TryPlanTransaction(at, exec, grant, isLate)) return;
+                for (; at < exec; at++) queued.Add(at);
+                continue;
+            }
+
             if (error is not null && command?.Has(CommandTraits.RunsTransaction) is true)
             {
                 if (at > first) return; // the earlier commands still use the watched keys
@@ -162,9 +170,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             }
 
             Invocation invocation = session.InvocationOf(command!, args);
-            if ((error ??= unknown) is null) RedisLogin.Authorize(grant, invocation, out error);
-            error ??= session.MovedTo(invocation);
-            if (error is null && command!.Applications.Level > 0) error = command.Applications.ErrorOfLevel(session, command);
+            error ??= unknown ?? Check(grant, invocation);
             if (error is null && command!.Script != ScriptArgument.None)
             {
                 if (ScriptOf(invocation, at, foundScript) is not { } script) return;
@@ -188,6 +194,37 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         }
     }
 
+    /// <summary>Adds the call of a whole transaction. Returns false if it needs a queue: for an error, or to find a script.</summary>
+    /// <remarks>After a missed turn it is refused anyway, and needs no script. In a queue it would get a second deadline.</remarks>
+    private bool TryPlanTransaction(int multi, int exec, Grant grant, bool isLate)
+    {
+        var inside = new Invocation[exec - multi - 1];
+        CallOptions options = session.ReadOptions;
+        for (int at = multi; at <= exec; at++)
+        {
+            RedisCommand row = session.RowAt(at)!;
+            Invocation command = session.InvocationOf(row, session.ArgsAt(at));
+            if ((session.ErrorOfForm(row, command.Args) ?? Check(grant, command)) is not null) return false;
+            if (at == multi || at == exec) continue;
+            if (row.Script != ScriptArgument.None) command = command with { Script = ScriptLookup.FindQuickly(host.Scripts, command) };
+            if (!row.IsOnKeys || (row.Script != ScriptArgument.None && command.Script is not { Error: null } && !isLate)) return false;
+            if (row.ReachOf is not null) options = options with { Rights = grant.KeyRights };
+            inside[at - multi - 1] = command;
+        }
+
+        calls.AddTransaction(inside, options);
+        return true;
+    }
+
+    /// <summary>Returns the error if the client may not send a command, or not to this node; else null.</summary>
+    private RespError? Check(Grant grant, in Invocation invocation)
+    {
+        var command = (RedisCommand)invocation.Row;
+        RedisLogin.Authorize(grant, invocation, out RespError? error);
+        error ??= session.MovedTo(invocation);
+        return error is null && command.Applications.Level > 0 ? command.Applications.ErrorOfLevel(session, command) : error;
+    }
+
     /// <summary>Returns true if no command is refused or blocks, and if this node's replica may get all their calls at once.</summary>
     private bool MayCallsTakeShortcut() => calls.Count > 0 && commands.Count == 0 && blockingTimeout is null && turn.IsHeld
         && permit.SurelyHolds && calls.TryTake(session) && (calls.HasWrites || ReserveCopies(calls.Count) == calls.Count);
@@ -198,11 +235,6 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             ? ofFirst
             : ScriptLookup.FindQuickly(host.Scripts, command);
 
-    /// <summary>A node that starts may yet find the setting in its log, so its client should retry.</summary>
-    /// <remarks>A probe without arguments must not hear that. Dapr takes any other error than "unknown command" as proof of JSON.</remarks>
-    private RespError ErrorWithoutJson(RedisCommand command, in RespArgs args) =>
-        !host.Node.KnowsSettings && command.Takes(args.Count) ? RedisErrors.Starting : MissingCommands.ErrorOf(args, isTurnedOff: true);
-
     private void Add(in Invocation command, in CallOptions options) => calls.Add(command, options, session.Watch.MissingKeysOf(command));
 
     /// <summary>Gives an operation to each call that has none.</summary>
@@ -211,10 +243,16 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         for (int i = operations.Count; i < calls.Count; i++)
         {
             if (i == keptOperations.Count) keptOperations.Add(new CommandOperation());
-            CommandOperation operation = keptOperations[i].BeginCommand(permit, calls[i]);
+            (CommandOperation operation, CommandCall call) = (keptOperations[i], calls[i]);
             operation.Deadline = session.Deadline;
             operations.Add(operation);
-            commands.Add(new PlannedCommand((RedisCommand)calls[i].Commands[0].Row, operation, null));
+            if (call.IsTransaction)
+            {
+                operation.Begin(permit, call);
+                for (int left = call.Commands.Length + 2; left > 0; left--) // with MULTI and EXEC
+                    commands.Add(new PlannedCommand(session.RowAt(first + commands.Count), operation, null));
+            }
+            else commands.Add(new PlannedCommand((RedisCommand)call.Commands[0].Row, operation.BeginCommand(permit, call), null));
         }
     }
 
@@ -227,17 +265,29 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     /// <summary>Gives the commands their operations, and joins the general route, because something is unusual.</summary>
     private async ValueTask LeaveShortcutAsync()
     {
-        for (int i = first; isPlain && i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), session.ReadOptions);
-        AddOperations();
-        ReadLevel? again = plain.LevelForItems;
-        if (isPlain) plain.End(operations);
-        else calls.End(operations);
-        IShard own = isPlain ? plain.Own : calls.Own;
-        if (!isPlain && operations[0].LacksMemory) again = calls.LevelFor(session, own); // the runner waits for this node's memory
+        (IShard own, ReadLevel? again) = isPlain ? HandOverPlain() : HandOverCalls();
         if (!operations[0].IsDone) await ExecuteAsync(own, operations, again).ConfigureAwait(false);
         turn.End(operations[0].Result.ShowsProgress);
         HoldReplies(operations);
         await RunRoundsAsync(hasRun: true).ConfigureAwait(false);
+    }
+
+    /// <summary>Gives the results to operations. Returns the shard, and a level if its replica must be asked again.</summary>
+    private (IShard Own, ReadLevel? Again) HandOverPlain()
+    {
+        for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), session.ReadOptions);
+        AddOperations();
+        ReadLevel? again = plain.LevelForItems;
+        plain.End(operations);
+        return (plain.Own, again);
+    }
+
+    /// <inheritdoc cref="HandOverPlain"/>
+    private (IShard Own, ReadLevel? Again) HandOverCalls()
+    {
+        AddOperations();
+        calls.End(operations);
+        return (calls.Own, operations[0].LacksMemory ? calls.LevelFor(session, calls.Own) : null); // the runner waits for memory
     }
 
     /// <summary>Sends the open operations that may run next, and notes them as the <see cref="round"/>.</summary>
@@ -409,6 +459,12 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     /// <summary>Writes the next reply. Returns false if it is so large that <see cref="ReplyInPiecesAsync"/> must write it.</summary>
     private bool TryReply()
     {
+        if (IsQueued(session.Next))
+        {
+            WholeTransaction.Confirm(session);
+            return true;
+        }
+
         (RedisCommand? command, CommandOperation? operation, RespError? error) = NextCommand;
         RespWriter reply = session.Reply;
         int errors = reply.Errors;
@@ -443,9 +499,13 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private void EndNext(in CommandOutcome outcome)
     {
         (RedisCommand? command, CommandOperation? operation, _) = NextCommand;
+        if (outcome.IsQueued) operation = null; // it belongs to the EXEC
+        if (outcome.Error is null && operation?.Call is { IsTransaction: true } call)
+            WholeTransaction.EndCommands(session, call, operation.Result);
+
         session.RunMicroseconds = operation?.Call?.RunMicroseconds ?? 0;
         session.HasRunAtFollower = operation?.Call is { HasRunAtFollower: true };
-        session.End(command, session.ArgsAt(session.Next), outcome, host.Timer.Now - began);
+        session.End(command, session.ArgsAt(session.Next), outcome, outcome.IsQueued ? 0 : host.Timer.Now - began);
         bool mayBreakWatch = operation is { Result.HasWatchedChanged: true } || outcome.Kind == CommandOutcomeKind.Unknown;
         if (mayBreakWatch && operation is { Call.Watched.Length: > 0 }) session.Watch.Break();
         session.Tracking?.Ended(operation);

@@ -9,6 +9,7 @@ using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Redis.Acl;
+using Gache.Redis.Transactions;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -72,7 +73,7 @@ internal sealed class PlainRun(RedisHost host, int keptCommands)
         {
             RedisCommand? other = host.Rows.Find(all[count].Span(0));
             if (ReferenceEquals(other, first)) continue;
-            if (other is { IsOnKeys: false }) return count;
+            if (other is { IsOnKeys: false }) return WholeTransaction.EndOf(session, session.Next + count, other) is null ? count : 0;
             if (other is not { IsPlain: true } || other.IsWrite != HasWrites) return 0;
             if (!HasWrites && other.NeedsJson != ReadsDocuments) return 0;
             only = null;

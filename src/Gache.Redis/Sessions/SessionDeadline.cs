@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Gache.Commands;
 using Gache.Node.Commands;
 using Gache.Node.Commands.FlowControl;
+using Gache.Redis.Transactions;
 
 namespace Gache.Redis.Sessions;
 
@@ -82,7 +83,12 @@ internal sealed class SessionDeadline(RedisSession session, RedisHost host, ICli
             if (IsSearching) TryRenew();
             if (hasAnswered || sending is { IsCompleted: false }) return true; // the client has not read the earlier replies yet
             hasAnswered = CountsFrom <= lateIfStartedBy;
-            for (int i = 0; hasAnswered && i < armedCommands; i++) reply.Error(session.LateOutcomeOf(session.Next + i).Error!);
+            for (int at = session.Next; hasAnswered && at < session.Next + armedCommands; at++)
+            {
+                if (session.LateOutcomeOf(at).Error is { } error) reply.Error(error);
+                else WholeTransaction.WriteConfirmation(session, at);
+            }
+
             if (reply.Unflushed > 0) sending = connection.BeginFlushAsync().AsTask();
             return true;
         }

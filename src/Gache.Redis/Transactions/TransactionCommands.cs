@@ -213,9 +213,8 @@ internal static class TransactionCommands
             else await command.Later!(session, call.Args, reply).ConfigureAwait(false);
             RespError? error = reply.Errors > errors ? reply.LastError : result.ErrorAt(place, next.Span);
             if (IsForShard(call)) place++;
-            CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: next) : CommandOutcome.OfError(error);
             if (error is null && !IsForShard(call)) session.ShowToMonitors(command, call.Args, call.Database);
-            session.Host.EndedInTransaction(session, call, outcome);
+            session.Host.EndedInTransaction(session, call, error, next);
         }
     }
 
@@ -317,7 +316,7 @@ internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int m
         if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), Database, out int chosen) is null) Database = chosen;
         HasFlush |= command.Flushes;
         Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
-        session.Reply.Status("QUEUED"u8);
+        session.Reply.Raw(WholeTransaction.QueuedReply);
         return null;
     }
 

@@ -19,7 +19,7 @@ public sealed class CallShortcutTests
             ("HLEN large", ":1"),
             ("LLEN large", "-WRONGTYPE"), // an error of the function
             ("HLEN", "-ERR wrong number"), // an error of this node
-            ("HGET large f", large), // it does not fit into a flush, and two of them end the request
+            ("HGET large f", $"\"{large}\""), // it does not fit into a flush, and two of them end the request
         ];
         int count = 0;
         foreach ((string line, string reply) in cases.Concat(cases))
@@ -40,7 +40,7 @@ public sealed class CallShortcutTests
         int refused = 0;
         node.First.ReadRefusalOf = _ => refused++ == 0 ? new Refusal(RefusalCode.LeadershipLost, "another node leads") : null;
 
-        Assert.Equal(["1", "2"], await client.AskLinesAsync("HGET h a", "HGET h b"));
+        Assert.Equal(["\"1\"", "\"2\""], await client.AskLinesAsync("HGET h a", "HGET h b"));
     }
 
     [Fact]

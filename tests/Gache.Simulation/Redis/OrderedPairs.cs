@@ -20,7 +20,12 @@ internal sealed class OrderedPairs(RedisWorld redis, SeededRandom random) : IRed
     private async Task WriteAsync(RedisSocket connection, Pair used)
     {
         string[] increments = [$"INCR {used.First}", $"INCR {used.Second}"];
-        string[] commands = random.Chance(0.5) ? [.. increments, .. increments] : [.. increments, $"GET {used.First}", .. increments];
+        string[] commands = random.Pick<string[]>(
+        [
+            [.. increments, .. increments],
+            [.. increments, $"GET {used.First}", .. increments],
+            ["MULTI", increments[0], "EXEC", increments[1], increments[0], "MULTI", $"GET {used.First}", increments[1], "EXEC"],
+        ]);
         used.IsWritten = true;
         RedisReply[] replies = await connection.SendAsync(commands).ConfigureAwait(false);
         used.IsWritten = !Array.TrueForAll(replies, static reply => reply.IsExecuted); // later commands may pass such a one
