@@ -4,6 +4,7 @@ namespace Gache.Compare.Commands;
 /// <remarks>
 /// A run passes <see cref="Passes"/> times over <see cref="Keys"/> keys. In a command, <c>#</c> is the number of the key,
 /// and <c>%</c> is the number of the pass. Both count from 1. <c>VALUE</c> stands for 100 bytes, and <c>PAYLOAD</c> for a dump of a key.
+/// <c>;</c> separates the parts of a transaction, which counts as one command.
 /// </remarks>
 /// <param name="Name">The name in <c>--works</c>.</param>
 /// <param name="Fill">Lua code that stores the data. <c>r</c> calls a command.</param>
@@ -36,6 +37,7 @@ internal sealed record MixCases(string Name, string Fill, IReadOnlyList<string[]
         Small(
             "removals", $"for n = 1, {Passes} do r('SET', k .. ':' .. n, 'token', 'EX', 99999) end",
             "DEL k#:%, UNLINK k#:%, GETDEL k#:%, PERSIST k#:%", ["EVAL", Unlock, "1", "k#:%", "token"]),
+        Small("transactions", "", "MULTI ; INCR k# ; EXPIRE k# 999 ; EXEC"),
         Small("scripts", "", "", ["EVAL", Limiter, "1", "k#", "999"], ["EVAL", "return redis.call('GET', KEYS[1])", "1", "k#"]),
         Small(
             "hashes", "r('HSET', k, items(function(n) return 'field' .. n, 1000 * i + n end))",

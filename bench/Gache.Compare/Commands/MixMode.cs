@@ -53,11 +53,11 @@ internal static class MixMode
     /// <summary>Returns the microseconds for one command.</summary>
     private static double Measure(CommandMeter meter, string[] command, byte[][] pipelines, bool isLarge)
     {
-        (long sent, int count) = (0, pipelines.Length * Depth);
+        (long sent, int count, int replies) = (0, pipelines.Length * Depth, Depth * PartsOf(command).Length);
         TimeSpan used = meter.TimeOf(() =>
         {
             for (var clock = Stopwatch.StartNew(); sent == 0 || (isLarge && clock.Elapsed < TimeOfLarge); sent += count)
-                meter.SendPipelines(pipelines, Depth, isLarge ? ClientsOfLarge : Clients);
+                meter.SendPipelines(pipelines, replies, isLarge ? ClientsOfLarge : Clients);
         });
         return meter.Error is null ? used.TotalMicroseconds / sent : throw new CompareException($"{command[0]} failed: {meter.Error}");
     }
@@ -66,10 +66,11 @@ internal static class MixMode
     private static byte[][] PipelinesOf(CommandMeter meter, string[] command, bool isLarge)
     {
         string payload = command.Contains("PAYLOAD") ? meter.Ask("DUMP", "k1")[0] : "";
+        string[][] parts = PartsOf(command);
         return
         [
             .. Enumerable.Range(0, isLarge ? ClientsOfLarge * Depth : MixCases.Keys * MixCases.Passes)
-                .Select(number => RespConnection.Encode([.. command.Select(argument => Fill(argument, number))]))
+                .Select(number => string.Concat(parts.Select(part => RespConnection.Encode([.. part.Select(one => Fill(one, number))]))))
                 .Chunk(Depth).Select(static commands => Encoding.Latin1.GetBytes(string.Concat(commands))),
         ];
 
@@ -81,6 +82,9 @@ internal static class MixMode
                 .Replace("%", $"{(number / MixCases.Keys) + 1}", StringComparison.Ordinal),
         };
     }
+
+    private static string[][] PartsOf(string[] command) =>
+        [.. string.Join('\n', command).Split("\n;\n").Select(static part => part.Split('\n'))];
 
     private static void Print(List<(string Title, double[] Times)> rows, string peer, bool hasOther)
     {
