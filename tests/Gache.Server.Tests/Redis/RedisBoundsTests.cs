@@ -303,8 +303,7 @@ public sealed class RedisBoundsTests
         {
             clients.Add(server.Connect());
             await clients[^1].SendAsync(lines.SelectMany(static line => RespClient.Encode(line.Split(' '))).ToArray());
-            foreach (string _ in lines[1..]) await clients[^1].ReadLineAsync();
-            reply = clients[^1].ReadLineAsync();
+            reply = ReadLastHeadAsync(clients[^1]);
             await Polling.UntilAsync(() => reply.IsCompleted || server.IsAReplyWaiting);
         }
 
@@ -314,6 +313,13 @@ public sealed class RedisBoundsTests
         await clients[^1].DisposeAsync();
         Assert.True(waits);
         Assert.InRange(takenBytes, answers.LimitBytes - (2 * Half), answers.LimitBytes + Half);
+
+        // The replies before EXEC may wait with that of EXEC.
+        async Task<string> ReadLastHeadAsync(PipedClient client)
+        {
+            foreach (string _ in lines[1..]) await client.ReadLineAsync();
+            return await client.ReadLineAsync();
+        }
     }
 
     /// <summary>The values of the other commands fill the memory before the election ends.</summary>
