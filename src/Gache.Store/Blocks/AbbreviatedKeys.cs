@@ -28,20 +28,16 @@ internal readonly unsafe struct AbbreviatedKeys
 
     /// <summary>Returns the child that a key belongs to.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int Find(ReadOnlySpan<byte> key) => Correct(LastBelow(Abbreviate(key, PrefixBytes) + 1L), key);
+    public int Find(ReadOnlySpan<byte> key) => Correct(Guess(key), key);
 
-    /// <summary>Returns the child that a key belongs to, if it has the separators' prefix. It seldom reads a separator.</summary>
+    /// <summary>Returns the last child whose four bytes are not above those of a key. It reads no separator.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int Guess(ReadOnlySpan<byte> key)
-    {
-        uint wanted = Abbreviate(key, PrefixBytes);
-        int child = LastBelow(wanted + 1L);
-        return this[child] == wanted ? Correct(child, key) : child;
-    }
+    public int Guess(ReadOnlySpan<byte> key) => LastBelow(Abbreviate(key, PrefixBytes) + 1L);
 
-    /// <summary>Returns the child that a key belongs to, given the last one whose four bytes are not above those of the key.</summary>
+    /// <summary>Returns the child that a key belongs to, given its <see cref="Guess"/>.</summary>
+    /// <remarks>The keys of the first and the last child may lack the separators' prefix. In a small block these are most keys.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int Correct(int guess, ReadOnlySpan<byte> key)
+    public int Correct(int guess, ReadOnlySpan<byte> key)
     {
         if (inner.Count == 1) return 0;
         ReadOnlySpan<byte> separator = inner[Math.Max(guess, 1)].Key;

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Slots;
 using Xunit;
@@ -27,6 +28,29 @@ public sealed class ExpectedLeavesTests
             {
                 bool isFound = store.Table.Blocks.TryFind(slot, KeyOf(read), out BlockRecord record);
                 Assert.Equal(revisions.GetValueOrDefault(read), isFound ? record.Revision : 0);
+            }
+        }
+    }
+
+    /// <summary>The only separator of two leaves is its own prefix, so four bytes after that decide nothing.</summary>
+    [Theory]
+    [InlineData(40)]
+    [InlineData(80)]
+    [InlineData(6_000)]
+    public void The_leaf_that_is_read_ahead_has_the_key(int count)
+    {
+        using var store = new KeyValueStore();
+        (BlockForest forest, int slot) = (store.Table.Blocks, Slot.Of("a"u8));
+        byte[][] keys = [.. Enumerable.Range(0, count).Select(KeyOf)];
+        foreach (byte[] key in keys) store.Table.Set(slot, key, revision: 1, new byte[100]);
+        Assert.NotEqual(0, forest.RootOf(slot).Level);
+        foreach (byte[][] some in keys.Chunk(8))
+        {
+            store.Expect([.. some.Select(static key => (ReadOnlyMemory<byte>)key)]);
+            foreach (byte[] key in some)
+            {
+                uint hash = Crc32C.Compute(key);
+                Assert.NotEqual(-1, BlockSearch.Find(forest.Expected.LeafOf(slot, hash, forest.Layout), key, (byte)hash));
             }
         }
     }
