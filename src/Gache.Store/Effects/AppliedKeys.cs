@@ -53,6 +53,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private const int WorkBetweenChecks = 32 * 1024;
 
     private readonly CommandMeter meter = new();
+    private readonly List<int> markedSlots = []; // in namedSlots. Clearing all of those would take longer than most commands
     private List<(int Slot, string Prefix)>? newLinks;
     private Scope linkOwner;
     private LinkKind? linking; // of the present command; null if its links are not noted
@@ -243,14 +244,18 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public void BeginLinks(LinkKind? kind)
     {
         linking = kind;
-        if (kind == LinkKind.Required) (namedSlots ??= new BitArray(Slot.Count)).SetAll(false);
+        if (kind != LinkKind.Required) return;
+        namedSlots ??= new BitArray(Slot.Count);
+        foreach (int slot in markedSlots) namedSlots[slot] = false;
+        markedSlots.Clear();
     }
 
     /// <summary>Links the slot of a key that the present command names to its first slot. Only for required links.</summary>
     public void Link(ReadOnlySpan<byte> key)
     {
         int slot = Slot.Of(key);
-        namedSlots![slot] = true;
+        if (!namedSlots![slot]) markedSlots.Add(slot);
+        namedSlots[slot] = true;
         Link(slot, key);
     }
 

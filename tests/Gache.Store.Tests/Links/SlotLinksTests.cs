@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Primitives;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Store.Links;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
@@ -122,6 +123,22 @@ public sealed class SlotLinksTests : IDisposable
         store.Delete("{a}large"u8);
         store.Delete("{a}small"u8);
         Assert.Equal(0, store.RecordBytesOf(slot));
+    }
+
+    [Fact]
+    public void A_key_counts_as_declared_only_for_the_command_that_names_it()
+    {
+        var keys = new AppliedKeys(store);
+        keys.Begin(default);
+        foreach (bool isNamed in (bool[])[true, false])
+        {
+            keys.BeginCommand(slot: 0, outdated: null);
+            keys.BeginLinks(LinkKind.Required);
+            if (isNamed) keys.Link("a"u8);
+            keys.Find("a"u8.ToArray());
+            keys.EndCommand(out _);
+            Assert.Equal(!isNamed, store.Links.All(time: 0).Has(LinkKind.Undeclared, 0, Slot.Of("a"u8)));
+        }
     }
 
     private void Log(ulong time, params SlotLink[] links) => Apply(SlotLink.EncodeCommand(links), time);
