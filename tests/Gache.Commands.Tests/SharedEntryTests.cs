@@ -9,6 +9,8 @@ public sealed class SharedEntryTests
     [InlineData("HSET h f# #|HSET h f# same|HINCRBY h n #|HPEXPIRE h #000 FIELDS 1 f#")]
     [InlineData("LPUSH l #|LPUSH l #|RPUSH l e#|LSET l 0 #|RPOP l")]
     [InlineData("LPUSH l #|LPUSH {l}2 #|LMOVE l {l}2 LEFT LEFT|PEXPIRE l #000")]
+    [InlineData("LPUSH l #LONG|RPUSH l #LONG|LPUSH l #LONG #LONG|LPUSH l #|RPOP l|LPOP l 2|LINDEX l 0|LRANGE l -2 -1")]
+    [InlineData("LPUSH l #LONG|LPUSH {l}2 #LONG|RPUSH {l}2 #LONG|LPUSH m #LONG|LMOVE l {l}2 RIGHT LEFT|LTRIM l 0 #|LRANGE {l}2 0 1")]
     [InlineData("ZADD z # m#|ZINCRBY z 1 m#|SADD s m#|PEXPIRE z #000|PERSIST z")]
     [InlineData("INCR k|SET k #|SET k # PX #000|SET k # KEEPTTL|SET k # PXAT 1|SET k# # PX #000|DEL k")]
     public void Each_command_keeps_its_reply_revision_event_and_refusal(string lines)
@@ -18,7 +20,7 @@ public sealed class SharedEntryTests
         alone.Store.Observe(toldAlone);
         shared.Store.Observe(toldShared);
         var dice = new Random(1);
-        string[] patterns = lines.Split('|');
+        string[] patterns = lines.Replace("LONG", new string('x', 300), StringComparison.Ordinal).Split('|'); // too long for a run
         for (int i = 0; i < 10; i++) Assert.Equal(alone.Ask($"RPUSH l {i}"), shared.Ask($"RPUSH l {i}"));
         for (int round = 0; round < 100; round++)
         {
@@ -41,6 +43,27 @@ public sealed class SharedEntryTests
         alone.Pass(500_000, 500_000);
         shared.Pass(500_000, 500_000);
         Assert.Equal(StateOf(alone), StateOf(shared));
+    }
+
+    /// <summary>Dropped items are deleted between entries, and their id is then used again. So the checksums may differ.</summary>
+    [Fact]
+    public void A_push_finds_the_end_of_its_own_list_after_that_was_replaced()
+    {
+        using TestKeys alone = new(), shared = new();
+        string[] lines =
+        [
+            "LPUSH l #", "LPUSH l #", "RPUSH l #", "RPUSH l #", "LPUSH {l}2 #", "RPUSH {l}2 #",
+            "COPY l {l}2 REPLACE", "RENAME {l}2 l", "DEL {l}2", "LRANGE l 0 -1",
+        ];
+        var dice = new Random(1);
+        for (int round = 0; round < 200; round++)
+        {
+            IEnumerable<string> chosen = dice.GetItems(lines, 20)
+                .Select(line => line.Replace("#", $"{dice.Next(),300}".Replace(' ', 'x'), StringComparison.Ordinal));
+            RespArgs[] commands = [.. chosen.Select(static line => RandomLines.ArgsOf(line.Split(' ')))];
+            string[] replies = [.. commands.Select(one => alone.Run(one).Reply)];
+            Assert.Equal(replies, shared.RunInOneEntry(commands.Select(static one => (one, false))));
+        }
     }
 
     [Theory]

@@ -438,8 +438,12 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     internal virtual bool TryFindItem(int tree, ReadOnlySpan<byte> key, out BlockRecord record) =>
         store.Table.Blocks.TryFind(tree, key, out record);
 
-    /// <summary>Sets an item, given its key in the tree. Returns true if it is new.</summary>
-    internal virtual bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => TryChange(collection);
+    /// <inheritdoc cref="DeferredItems.LastPushed"/>
+    internal virtual ReadOnlySpan<byte> LastPushed(int tree, bool isFirst) => default;
+
+    /// <summary>Sets an item, given its key in the tree and the end of its list if it is pushed. Returns true if it is new.</summary>
+    internal virtual bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool? isPushedFirst) =>
+        TryChange(collection);
 
     /// <summary>Adds <see cref="AppendedItems"/>. Returns false, and does nothing, if each item needs its own effect.</summary>
     internal virtual bool TryAppendItems(Collection collection, ReadOnlySpan<byte> items, int count) => false;

@@ -26,6 +26,7 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     private readonly HashSet<uint> hashes = []; // of all items of the rehearsal; a wrong match only inserts them early
     private readonly ByteWriter lastKey = new(); // most commands search an item before they set it
     private (int Tree, long Version, bool IsFound) lastSearch;
+    private (int At, int End, bool IsFirst) lastPush; // the place among the items of one that was added at an end of its list
     private (int Bytes, int InsertedBytes) beforeCommand;
     private int insertedBytes;
 
@@ -61,6 +62,24 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
         return true;
     }
 
+    /// <summary>Does <see cref="TryAdd"/> for an item that comes before or behind all others of its list.</summary>
+    public bool TryPush(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isFirst)
+    {
+        int at = items.Length;
+        if (!TryAdd(tree, key, value)) return false;
+        lastPush = (at, items.Length, isFirst);
+        return true;
+    }
+
+    /// <summary>Returns the key of the last deferred item if it was pushed at this end of a list in this tree; else nothing.</summary>
+    /// <remarks>It is still at that end, because any other change of the list would have inserted it.</remarks>
+    public ReadOnlySpan<byte> LastPushed(int tree, bool isFirst)
+    {
+        if (IsEmpty || lastPush.End != items.Length || lastPush.IsFirst != isFirst) return default;
+        Head head = MemoryMarshal.Read<Head>(items.Written[lastPush.At..]);
+        return head.Tree == tree ? items.Written.Slice(lastPush.At + sizeof(Head), head.KeyBytes) : default;
+    }
+
     /// <summary>Inserts all deferred items. Records of keys stay where they are.</summary>
     public void Insert()
     {
@@ -88,7 +107,7 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     {
         bool hadInserted = insertedBytes > beforeCommand.InsertedBytes;
         items.Truncate(beforeCommand.Bytes);
-        (insertedBytes, lastSearch) = (beforeCommand.InsertedBytes, default);
+        (insertedBytes, lastSearch, lastPush) = (beforeCommand.InsertedBytes, default, default);
         if (hadInserted) Insert(); // for good, or each further refused command would insert them again
         else if (!IsEmpty) table.Blocks.BeforeItems = Inserting;
     }
@@ -96,7 +115,7 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     /// <summary>Forgets all items. The undo log has those that were inserted.</summary>
     public void Clear()
     {
-        (table.Blocks.BeforeItems, insertedBytes, lastSearch) = (null, 0, default);
+        (table.Blocks.BeforeItems, insertedBytes, lastSearch, lastPush) = (null, 0, default, default);
         items.ClearAndTrim(KeptBytes);
         hashes.Clear();
     }

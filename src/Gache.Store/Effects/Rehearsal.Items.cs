@@ -131,13 +131,17 @@ public sealed partial class Rehearsal
     internal override bool TryFindItem(int tree, ReadOnlySpan<byte> key, out BlockRecord record) => Deferred.TryFind(tree, key, out record);
 
     /// <inheritdoc/>
+    internal override ReadOnlySpan<byte> LastPushed(int tree, bool isFirst) => Deferred.LastPushed(tree, isFirst);
+
+    /// <inheritdoc/>
     [SkipLocalsInit]
-    internal override bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    internal override bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool? isPushedFirst)
     {
         Spend((WorkOfChange / 2) + (2L * value.Length));
         if (value.Length > StoreLimits.MaxStoredBytes) Refuse(CommandEnd.TooLarge);
         if (!TryChange(collection)) return false;
-        if (collection.Kind != ValueKind.List && TryDefer(collection.Tree, key, value)) // each push reads the end of its list
+        if (isPushedFirst is { } isFirst ? !IsLong && Deferred.TryPush(collection.Tree, key, value, isFirst)
+            : collection.Kind != ValueKind.List && TryDefer(collection.Tree, key, value)) // other changes of a list go on reading it
         {
             WriteItem(collection, key, value, old: null);
             return true;

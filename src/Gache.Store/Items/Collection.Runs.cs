@@ -37,6 +37,19 @@ public sealed partial class Collection
         return new Item(record, rank - FirstRank);
     }
 
+    /// <summary>Adds an item that is no run, under a key that comes before or behind those of all others.</summary>
+    public void Push(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isFirst) => Set(key, value, isPushedFirst: isFirst);
+
+    /// <summary>Returns the key of the first or the last item, if a recent <see cref="Push"/> has added it; else nothing.</summary>
+    /// <remarks>This is no read of items. So a series of pushes inserts each item only once, at apply.</remarks>
+    public ReadOnlySpan<byte> LastPushed(bool isFirst)
+    {
+        ReadOnlySpan<byte> stored = keys.LastPushed(Tree, isFirst);
+        ReadOnlySpan<byte> prefix = ItemKeys.Prefix(Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        int prefixBytes = prefix.Length;
+        return Exists && stored.StartsWith(prefix) ? stored[prefixBytes..] : default;
+    }
+
     /// <summary>Adds the copy of an item, under a key that no item has.</summary>
     public void PutCopy(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isRun)
     {

@@ -246,12 +246,7 @@ public sealed partial class Collection
 
     /// <summary>Sets an item. A value that no record can hold refuses the command.</summary>
     /// <returns>True if the item is new.</returns>
-    [SkipLocalsInit]
-    public bool Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
-    {
-        if (!Exists) TakeNewId();
-        return keys.PutItem(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), value);
-    }
+    public bool Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Set(key, value, isPushedFirst: null);
 
     /// <summary>Removes an item. Returns true if it existed.</summary>
     public bool Remove(ReadOnlySpan<byte> key) => TryFind(key, out _) && RemoveFrom(key, 1);
@@ -341,6 +336,13 @@ public sealed partial class Collection
         bool isFound = ascending.Version == table.Version ? ascending.Search!.TryFind(stored, out record)
             : keys.TryFindItem(Tree, stored, out record);
         return isFound && Shows(record);
+    }
+
+    [SkipLocalsInit]
+    private bool Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool? isPushedFirst)
+    {
+        if (!Exists) TakeNewId();
+        return keys.PutItem(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), value, isPushedFirst);
     }
 
     private void TakeNewId() => (Id, firstRank, StaysExpanded) = (ItemKeys.NewId(table.Blocks, Slot), (-1, 0), MayBeCompact);

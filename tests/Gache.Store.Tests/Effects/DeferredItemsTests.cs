@@ -62,6 +62,23 @@ public sealed class DeferredItemsTests : IDisposable
     }
 
     [Fact]
+    public void A_pushed_item_is_known_as_the_end_until_anything_else_happens_to_items()
+    {
+        Run(items => items.Push("a"u8, "first"u8, isFirst: false));
+        Run(items => Assert.Equal("a"u8, items.LastPushed(isFirst: false)));
+        Run(items => Assert.True(items.LastPushed(isFirst: true).IsEmpty));
+        Run(items => items.Push("b"u8, "lost"u8, isFirst: false), isRefused: true);
+        Run(items => items.Put("c"u8, "same"u8)); // it takes the place of the lost one
+        Run(items => Assert.True(items.LastPushed(isFirst: false).IsEmpty));
+        Run(items => items.Push("d"u8, "last"u8, isFirst: false));
+        Assert.Equal(Stored, store.Table.ItemCount);
+
+        Run(items => Assert.True(items.Remove("d"u8) && items.LastPushed(isFirst: false).IsEmpty));
+        Apply(keys.End());
+        Assert.Equal(Stored + 2, store.Table.ItemCount);
+    }
+
+    [Fact]
     public void A_rehearsal_finds_the_items_of_a_pending_entry()
     {
         Run(items => items.Put("a"u8, "pending"u8));

@@ -19,6 +19,12 @@ internal ref struct ListWriter
         this.buffer = buffer;
         draft = new RunDraft(buffer);
         if (!items.Exists) return;
+        if (items.LastPushed(isLeft) is { IsEmpty: false } pushed)
+        {
+            whole = ListPlaces.WholeOf(pushed);
+            return;
+        }
+
         Item edge = items.At(isLeft ? 0 : items.Items - 1);
         whole = ListPlaces.WholeOf(edge.Key);
         if (!edge.IsRun) return;
@@ -32,7 +38,7 @@ internal ref struct ListWriter
         if (draft.TryAdd(element, isLeft)) return;
         Flush();
         if (draft.TryAdd(element, isLeft)) return;
-        items.Put(ListPlaces.Write(NextWhole(), stackalloc byte[ListPlaces.MaxWholeBytes]), element);
+        items.Push(ListPlaces.Write(NextWhole(), stackalloc byte[ListPlaces.MaxWholeBytes]), element, isLeft);
         items.Count++;
     }
 
