@@ -125,6 +125,10 @@ internal readonly ref struct WriteOptionsView
     /// <summary>The digest of a write with an Idempotency-Key, or empty if it has none.</summary>
     public ReadOnlySpan<byte> Idempotency { get; private init; }
 
+    /// <summary>Returns true if bytes begin with options that have an <see cref="Idempotency"/>. It reads only their flags.</summary>
+    public static bool HasDigest(ReadOnlySpan<byte> bytes) =>
+        BinaryPrimitives.TryReadUInt16LittleEndian(bytes, out ushort parts) && ((WriteParts)parts & WriteParts.Idempotency) != 0;
+
     /// <summary>Reads encoded options.</summary>
     /// <returns>
     /// False if the options are truncated or have a part that this version does not know. The replica then ends, because it would diverge from the others.

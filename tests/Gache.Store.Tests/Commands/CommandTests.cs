@@ -28,6 +28,20 @@ public sealed class CommandTests
             });
 
     [Fact]
+    public void A_command_is_keyed_only_with_an_idempotency_key() =>
+        Gen.Select(Gen.Byte.Array[1, 300], Gen.Byte.Array[0, 40], Gen.Byte.Array[0, 2], Gen.ULong[0, 2], Gen.Bool)
+            .Sample(static (key, value, idempotencyKey, ttl, mustExist) =>
+            {
+                var options = new WriteOptions
+                {
+                    Condition = new Condition { MustExist = mustExist, MustNotExist = !mustExist },
+                    TtlMilliseconds = ttl,
+                    IdempotencyKey = idempotencyKey,
+                };
+                Assert.Equal(idempotencyKey.Length > 0, Command.IsKeyed(StoreDriver.Encode(CommandKind.Set, key, value, options)));
+            });
+
+    [Fact]
     public void The_key_of_a_command_is_found_without_reading_the_rest()
     {
         Gen.Select(Gen.OneOf(Gen.Const(CommandKind.Set), Gen.Const(CommandKind.Put), Gen.Const(CommandKind.Delete)), Gen.Byte.Array[1, StoreLimits.MaxKeyBytes], Gen.Bool)
