@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Slots;
@@ -38,6 +39,7 @@ public static class ListCopy
     }
 
     /// <summary>Fills a writer with the copy of a list. Returns false if that exceeds <see cref="PackedValue.MaxSmallBytes"/>.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)] // a caller would clear the large cursor for each collection
     internal static bool TryWrite(BlockForest blocks, int slot, in CollectionHead head, ByteWriter copy)
     {
         copy.Clear();
