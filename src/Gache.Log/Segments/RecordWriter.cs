@@ -7,7 +7,7 @@ namespace Gache.Log.Segments;
 internal sealed class RecordWriter
 {
     private const int KeptBufferBytes = 1 << 20;
-    private const int BusyBufferBytes = 4 << 20; // kept between large batches, because each new one causes a full collection
+    private const int BusyBufferBytes = 8 << 20; // kept between large batches, because each new one causes a full collection
     private const int SmallBatchBytes = 16 << 10;
 
     private readonly ByteWriter bytes = new(64 << 10);
@@ -26,7 +26,7 @@ internal sealed class RecordWriter
     {
         segmentSeed = seed;
         start = offset;
-        bytes.ClearAndTrim(bytes.Length is > SmallBatchBytes and <= BusyBufferBytes ? BusyBufferBytes : KeptBufferBytes);
+        bytes.ClearAndTrim(bytes.Length > SmallBatchBytes ? BusyBufferBytes : KeptBufferBytes);
     }
 
     public void WriteBatchHead(LogPosition syncedUpTo, ulong lastWrite, bool isClosing = false)
