@@ -20,6 +20,7 @@ public sealed class OverloadTests
         using var folder = new TestFolder();
         await using var node = new Node("node", folder["node"], null, "--request-timeout", "2m", "--slow-request", "0") { From = folder.Path, HasRaft = false };
         node.Start(Strace.HoldSyncs(folder["trace"], from: 12));
+        using HeldSyncs held = new(node.Process);
         await node.ReadyAsync();
         using var patient = new Client(TimeSpan.FromMinutes(2));
         Task<Answer> first = await UntilTheDiskStandsStillAsync(node, patient);
@@ -32,7 +33,7 @@ public sealed class OverloadTests
         Assert.InRange(ProcessMemory.PeakKilobytes(node.Process), 1, MostMemoryKilobytes);
         // The machine may be slow for some seconds, but a node that refuses late is always late.
         await Wait.UntilAsync("clients that come while the queue is full are refused at once", async () => await MedianOfRefusalsAsync(node) < Crowd.SoonRefused);
-        Strace.Detach(node.Process.Id);
+        held.Dispose();
 
         IReadOnlyList<CrowdAnswer> answers = await asked;
         CrowdAnswer[] done = [.. answers.Where(answer => answer.Status == 200)];

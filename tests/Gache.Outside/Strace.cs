@@ -25,21 +25,12 @@ internal static class Strace
         ];
     }
 
-    /// <summary>Returns the wrapper for a process whose syncs block, from the given one on, until <see cref="Detach"/>.</summary>
+    /// <summary>Returns the wrapper for a process whose syncs block, from the given one on, until its <see cref="HeldSyncs"/> end.</summary>
     /// <remarks>It does not use --seccomp-bpf: with that option every sync would fail after strace has ended.</remarks>
     public static string[] HoldSyncs(string output, int from)
     {
         if (!File.Exists("/usr/bin/strace")) throw new InvalidOperationException("this test needs strace: packages.txt names what .ci/run installs");
         return ["/usr/bin/strace", "-D", "-f", "-o", output, "-e", "trace=fdatasync", "-e", string.Create(CultureInfo.InvariantCulture, $"inject=fdatasync:delay_enter=600000000:when={from}+")];
-    }
-
-    /// <summary>Ends strace at once, and with it all injected faults. The process continues.</summary>
-    /// <param name="process">The traced process.</param>
-    public static void Detach(int process)
-    {
-        string tracer = File.ReadLines($"/proc/{process}/status").First(line => line.StartsWith("TracerPid:", StringComparison.Ordinal));
-        using var strace = System.Diagnostics.Process.GetProcessById(int.Parse(tracer.Split('\t')[1], CultureInfo.InvariantCulture));
-        ProcessSignals.Send(strace, UnixSignal.Kill); // if it were asked to end, strace would wait for the delay
     }
 
     /// <summary>Returns the completed calls, ordered by the time of their end.</summary>
