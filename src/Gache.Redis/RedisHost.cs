@@ -103,7 +103,7 @@ internal sealed class RedisHost : IDisposable
         Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         Runner = new CommandRunner(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, node.Commands);
         int idleRuns = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns);
-        shortRuns = new RunPool(this, keptCommands: 64, idleRuns); // each may keep 48 KiB
+        shortRuns = new RunPool(this, keptCommands: 64, idleRuns); // each may keep about 60 KiB
         longRuns = new RunPool(this, ManyLimits.LinesAtOnce, Math.Max(1, idleRuns / 8));
         timer = Router.Time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Tracking = new TrackingHub(Router, () => Shard, settings.Memory);
