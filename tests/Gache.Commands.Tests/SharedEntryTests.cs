@@ -45,7 +45,7 @@ public sealed class SharedEntryTests
         Assert.Equal(StateOf(alone), StateOf(shared));
     }
 
-    /// <summary>Dropped items are deleted between entries, and their id is then used again. So the checksums may differ.</summary>
+    /// <summary>This compares no checksums: dropped items are deleted between entries, and a new list may then get their id.</summary>
     [Fact]
     public void A_push_finds_the_end_of_its_own_list_after_that_was_replaced()
     {

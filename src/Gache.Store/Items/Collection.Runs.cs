@@ -41,7 +41,7 @@ public sealed partial class Collection
     public void Push(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isFirst) => Set(key, value, isPushedFirst: isFirst);
 
     /// <summary>Returns the key of the first or the last item, if a recent <see cref="Push"/> has added it; else nothing.</summary>
-    /// <remarks>This is no read of items. So a series of pushes inserts each item only once, at apply.</remarks>
+    /// <remarks>This is no read of items. So the next push to that end leaves the deferred items as they are.</remarks>
     public ReadOnlySpan<byte> LastPushed(bool isFirst)
     {
         ReadOnlySpan<byte> stored = keys.LastPushed(Tree, isFirst);

@@ -79,6 +79,20 @@ public sealed class DeferredItemsTests : IDisposable
     }
 
     [Fact]
+    public void A_pending_item_is_not_taken_for_the_push_of_an_earlier_rehearsal()
+    {
+        Run(items => items.Push("z"u8, "same"u8, isFirst: false));
+        Apply(keys.End());
+        keys.Begin(default);
+        Run(items => items.Put("a"u8, "same"u8));
+        byte[][] pending = keys.End();
+        keys.Begin(default);
+        keys.Follow(pending.Single());
+        Run(items => Assert.True(items.LastPushed(isFirst: false).IsEmpty));
+        Apply([.. pending, .. keys.End()]);
+    }
+
+    [Fact]
     public void A_rehearsal_finds_the_items_of_a_pending_entry()
     {
         Run(items => items.Put("a"u8, "pending"u8));
