@@ -18,6 +18,7 @@ internal sealed class LimitSession(IDuplexPipe client, LimitShard shard, LimitJo
 
     private readonly PipeWriter replies = client.Output;
     private readonly List<ReadOnlyMemory<byte>> args = [];
+    private readonly List<ReadOnlyMemory<byte>> wanted = []; // the keys of reads in a row, which the store looks up together
     private readonly List<ValueTask<ulong>> begun = []; // the replies leave when these have completed
     private int? queued; // commands since MULTI
     private bool hasRead;
@@ -31,6 +32,7 @@ internal sealed class LimitSession(IDuplexPipe client, LimitShard shard, LimitJo
         {
             ReadOnlyMemory<byte> rest = read.Buffer.IsSingleSegment ? read.Buffer.First : read.Buffer.ToArray();
             while (CommandParser.TryTake(ref rest, args)) Execute();
+            ReadWanted();
             client.Input.AdvanceTo(read.Buffer.GetPosition(read.Buffer.Length - rest.Length), read.Buffer.End);
             if (hasRead) await shard.ConfirmAsync();
             for (int i = begun.Count - 1; i >= 0; i--) await begun[i];
@@ -61,11 +63,13 @@ internal sealed class LimitSession(IDuplexPipe client, LimitShard shard, LimitJo
 
     private void Execute()
     {
-        if (Is("GET"u8) || Is("MGET"u8))
+        bool isGet = Is("GET"u8);
+        if (!isGet) ReadWanted();
+        if (isGet || Is("MGET"u8))
         {
             hasRead = true;
             if (args.Count > 2) WriteArrayHead(args.Count - 1);
-            shard.State.Read(CollectionsMarshal.AsSpan(args)[1..], replies);
+            wanted.AddRange(CollectionsMarshal.AsSpan(args)[1..]);
         }
         else if (Is("ZRANGE"u8))
         {
@@ -93,6 +97,12 @@ internal sealed class LimitSession(IDuplexPipe client, LimitShard shard, LimitJo
             replies.Write(queued is null ? "+OK\r\n"u8 : "+QUEUED\r\n"u8);
             queued = Is("MULTI"u8) ? 0 : queued + 1;
         }
+    }
+
+    private void ReadWanted()
+    {
+        if (wanted.Count > 0) shard.State.Read(CollectionsMarshal.AsSpan(wanted), replies);
+        wanted.Clear();
     }
 
     private void WriteArrayHead(int count) => Encoding.ASCII.GetBytes($"*{count}\r\n", replies);

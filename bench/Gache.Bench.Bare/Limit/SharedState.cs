@@ -1,13 +1,17 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Store;
+using Gache.Store.Commands;
 
 namespace Gache.Bench.Bare.Limit;
 
 /// <summary>The server's store, protected by a lock.</summary>
 internal sealed class SharedState : IDisposable
 {
+    private const int Ahead = KeyValueStore.MaxExpected;
+
     private readonly Lock gate = new();
+    private readonly ReadOnlyMemory<byte>[] next = new ReadOnlyMemory<byte>[Ahead]; // the keys of the next writes
     private readonly KeyValueStore store = new();
 
     /// <summary>Applies the writes of a batch and stores each one's revision in its waiter.</summary>
@@ -15,7 +19,15 @@ internal sealed class SharedState : IDisposable
     {
         lock (gate)
         {
-            for (Waiter? each = newest; each is not null; each = each.Next) each.Revision = store.Apply(store.AppliedIndex + 1, each.Command).Revision;
+            for (Waiter? each = newest, ahead = newest; each is not null; each = each.Next)
+            {
+                int count = 0;
+                for (bool isDue = ahead == each; isDue && count < Ahead && ahead is not null; ahead = ahead.Next)
+                    next[count++] = Command.KeyOf(ahead.Command);
+
+                if (count > 1) store.Expect(next.AsSpan(0, count), areWritten: true);
+                each.Revision = store.Apply(store.AppliedIndex + 1, each.Command).Revision;
+            }
         }
     }
 
@@ -24,7 +36,15 @@ internal sealed class SharedState : IDisposable
     {
         lock (gate)
         {
-            while (!batch.IsEmpty) store.Apply(store.AppliedIndex + 1, Batch.Take(ref batch));
+            while (!batch.IsEmpty)
+            {
+                int count = 0;
+                for (ReadOnlySpan<byte> ahead = batch; count < Ahead && !ahead.IsEmpty;)
+                    next[count++] = Command.TryParse(Batch.Take(ref ahead), out CommandView view) ? view.Key.ToArray() : null;
+
+                if (count > 1) store.Expect(next.AsSpan(0, count), areWritten: true);
+                for (; count > 0; count--) store.Apply(store.AppliedIndex + 1, Batch.Take(ref batch));
+            }
         }
     }
 
@@ -43,7 +63,6 @@ internal sealed class SharedState : IDisposable
     /// <summary>Writes the values of keys as replies of Redis.</summary>
     public void Read(ReadOnlySpan<ReadOnlyMemory<byte>> keys, PipeWriter replies)
     {
-        const int Ahead = KeyValueStore.MaxExpected;
         lock (gate)
         {
             for (int i = 0; i < keys.Length; i++)

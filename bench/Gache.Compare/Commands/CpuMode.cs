@@ -13,7 +13,7 @@ internal sealed class CpuMode(Workbench bench, CompareOptions options)
 {
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(0.3);
 
-    /// <summary>The minimal servers. They take part in the plain works of one server.</summary>
+    /// <summary>The minimal servers. They take part in the plain works. Only the second can have followers.</summary>
     private static readonly string[] Baselines = [BareRedis, LimitRedis];
 
     private readonly RedisProgram peer = RedisProgram.FindFirst();
@@ -76,9 +76,10 @@ internal sealed class CpuMode(Workbench bench, CompareOptions options)
     {
         if (works.Length == 0) return [];
         List<(string Name, Target Target)> servers = await StartAsync(nodes, stop).ConfigureAwait(false);
-        if (nodes == 1 && fill is null && works.Any(static work => work.IsPlain))
+        if (fill is null && works.Any(static work => work.IsPlain))
         {
-            var minimal = new Contestants(bench, options with { Only = Baselines }, new KeySpace("gache:8000", "", 0), keyCount: 1);
+            CompareOptions chosen = options with { Only = nodes == 1 ? Baselines : [LimitRedis] };
+            var minimal = new Contestants(bench, chosen, new KeySpace("gache:8000", "", 0), 1) { FollowersOfLimitRedis = nodes - 1 };
             foreach (WireSubject one in (await minimal.StartAsync(stop).ConfigureAwait(false)).Cast<WireSubject>())
                 servers.Add((one.Name, new Target(one.Addresses[0], TlsAddress: "", one.Processes)));
         }

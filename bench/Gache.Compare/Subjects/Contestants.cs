@@ -30,6 +30,9 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
 
     private readonly List<ISubject> subjects = [];
 
+    /// <summary>The number of followers that <see cref="LimitRedis"/> gets.</summary>
+    public int FollowersOfLimitRedis { get; init; }
+
     /// <summary>Starts the selected contestants.</summary>
     public async Task<IReadOnlyList<ISubject>> StartAsync(CancellationToken stop)
     {
@@ -44,12 +47,13 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
         if (options.Wants(Garnet)) await StartGarnetAsync(stop).ConfigureAwait(false);
 
         // Only redis-benchmark can ask these two.
-        if (options.Only?.Contains(BareRedis) is true) subjects.Add(await StartBareRedisAsync(BareRedis, "Kestrel's connections alone, as gache uses them: one value in memory, nothing stored", stop, "redis").ConfigureAwait(false));
+        if (options.Only?.Contains(BareRedis) is true) subjects.Add(await StartBareRedisAsync(BareRedis, "Kestrel's connections alone, as gache uses them: one value in memory, nothing stored", [], stop, "redis").ConfigureAwait(false));
         if (options.Only?.Contains(LimitRedis) is true)
         {
             const string What = "the same connections, gache's store, and one log file with a thread of its own; each SET synced";
             string log = Path.Combine(bench.Folder, $"{LimitRedis}.log");
-            subjects.Add(await StartBareRedisAsync(LimitRedis, What, stop, "limit-redis", log, "-", "-").ConfigureAwait(false));
+            (MeasuredServer[] copies, string ports) = StartFollowers(LimitRedis, FollowersOfLimitRedis);
+            subjects.Add(await StartBareRedisAsync(LimitRedis, What, copies, stop, "limit-redis", log, ports, "-").ConfigureAwait(false));
         }
 
         return subjects;
@@ -69,14 +73,23 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
     private async Task<ISubject> StartLimitAsync(string name, int followers, string what, CancellationToken stop)
     {
         string program = Workbench.Built("GACHE_COMPARE_BARE");
-        string File(int n) => Path.Combine(bench.Folder, string.Create(CultureInfo.InvariantCulture, $"{name}-{n}.log"));
-        int[] ports = [.. Enumerable.Range(0, followers).Select(_ => bench.FreePort())];
-        MeasuredServer[] copies = [.. ports.Select((each, n) => bench.Start(name, program, "follow", File(n + 1), Number(each), "-"))];
+        (MeasuredServer[] copies, string ports) = StartFollowers(name, followers);
         int port = bench.FreePort();
-        MeasuredServer process = bench.Start(name, program, "limit", File(0), followers == 0 ? "-" : string.Join(',', ports.Select(Number)), "--urls", $"http://{Workbench.Local(port)}");
+        MeasuredServer process = bench.Start(name, program, "limit", LogOf(name, port), ports, "--urls", $"http://{Workbench.Local(port)}");
         await ListensAsync(process, port, stop).ConfigureAwait(false);
         return new WireSubject(name, what, [process, .. copies], new KeyWire(keys, Verification.Content, null), keyCount, [Workbench.Local(port)]);
     }
+
+    /// <summary>Starts the followers of a limit server. Returns them, and their ports as its argument.</summary>
+    private (MeasuredServer[] Copies, string Ports) StartFollowers(string name, int count)
+    {
+        string program = Workbench.Built("GACHE_COMPARE_BARE");
+        int[] ports = [.. Enumerable.Range(0, count).Select(_ => bench.FreePort())];
+        MeasuredServer[] copies = [.. ports.Select(port => bench.Start(name, program, "follow", LogOf(name, port), Number(port), "-"))];
+        return (copies, count == 0 ? "-" : string.Join(',', ports.Select(Number)));
+    }
+
+    private string LogOf(string name, int port) => Path.Combine(bench.Folder, $"{name}-{Number(port)}.log");
 
     private async Task<ISubject> StartGacheAsync(string name, int count, string what, CancellationToken stop)
     {
@@ -161,12 +174,13 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
         subjects.Add(new WireSubject(Garnet, $"Garnet {version}, one process, append-only file, `--aof-commit-wait`: each SET waits for its write past the page cache (O_DIRECT), without a sync", [process], new RespWire(keys), keyCount, [Workbench.Local(port)]));
     }
 
-    private async Task<ISubject> StartBareRedisAsync(string name, string what, CancellationToken stop, params string[] arguments)
+    private async Task<ISubject> StartBareRedisAsync(
+        string name, string what, MeasuredServer[] followers, CancellationToken stop, params string[] arguments)
     {
         int port = bench.FreePort();
         MeasuredServer process = bench.Start(name, Workbench.Built("GACHE_COMPARE_BARE"), [.. arguments, "--urls", $"http://{Workbench.Local(port)}"]);
         await ListensAsync(process, port, stop).ConfigureAwait(false);
-        return new WireSubject(name, what, [process], new RespWire(keys), keyCount, [Workbench.Local(port)]);
+        return new WireSubject(name, what, [process, .. followers], new RespWire(keys), keyCount, [Workbench.Local(port)]);
     }
 
     /// <summary>Returns the path of a contestant's program. If it is not installed, returns null and prints how to install it.</summary>
