@@ -90,6 +90,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; set; }
 
+    /// <summary>Has the clock for the run times of commands.</summary>
+    public CatchUpTime CatchUp { get; } = new();
+
     /// <summary>The revision of the last applied change.</summary>
     public ulong Revision => store.Revision;
 

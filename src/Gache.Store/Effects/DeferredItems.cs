@@ -12,7 +12,7 @@ namespace Gache.Store.Effects;
 /// So nobody holds the bytes of an item while some are deferred, and no reader has to merge two sources.
 /// The table's counts and its loads from disk do not see deferred items. Commands take their counts from the heads.
 /// </remarks>
-internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager pager)
+internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager pager, CatchUpTime catchUp)
 {
     /// <summary>Any later command may have to insert all items at once. This many take a few milliseconds.</summary>
     private const int MaxItems = 4_096;
@@ -21,6 +21,9 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     private const int BudgetBytesOfItem = 16 * BlockSizes.MaxBytes;
 
     private const int KeptBytes = 1 << 20;
+
+    /// <summary>The items of an ordinary command are not worth two readings of the clock.</summary>
+    private const int UntimedBytes = 512;
 
     private readonly ByteWriter items = new(); // a head, the key and the value of each
     private readonly HashSet<uint> hashes = []; // of all items of the rehearsal; a wrong match only inserts them early
@@ -85,15 +88,14 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     {
         table.Blocks.BeforeItems = null;
         using PagerMode waiting = pager.Wait(); // the search for each item has left its leaf in memory
-        while (!IsEmpty)
+        if (beforeCommand.Bytes - insertedBytes > UntimedBytes)
         {
-            ReadOnlySpan<byte> rest = items.Written[insertedBytes..];
-            (int tree, ushort keyBytes, ushort valueBytes) = MemoryMarshal.Read<Head>(rest);
-            ReadOnlySpan<byte> key = rest.Slice(sizeof(Head), keyBytes);
-            undo.Keep(tree, key, found: null);
-            table.InsertItem(tree, key, rest.Slice(sizeof(Head) + keyBytes, valueBytes));
-            insertedBytes += sizeof(Head) + keyBytes + valueBytes;
+            long began = catchUp.OwnNow;
+            InsertUpTo(beforeCommand.Bytes);
+            catchUp.LeaveOutSince(began);
         }
+
+        InsertUpTo(items.Length);
     }
 
     /// <summary>Notes the state to which a refusal of the next command leads back.</summary>
@@ -115,12 +117,25 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     /// <summary>Forgets all items. The undo log has those that were inserted.</summary>
     public void Clear()
     {
-        (table.Blocks.BeforeItems, insertedBytes, lastSearch, lastPush) = (null, 0, default, default);
+        (table.Blocks.BeforeItems, insertedBytes, lastSearch, lastPush, beforeCommand) = (null, 0, default, default, default);
         items.ClearAndTrim(KeptBytes);
         hashes.Clear();
     }
 
     private static uint HashOf(int tree, ReadOnlySpan<byte> key) => Crc32C.Compute(key, (uint)tree);
+
+    private void InsertUpTo(int end)
+    {
+        while (insertedBytes < end)
+        {
+            ReadOnlySpan<byte> rest = items.Written[insertedBytes..];
+            (int tree, ushort keyBytes, ushort valueBytes) = MemoryMarshal.Read<Head>(rest);
+            ReadOnlySpan<byte> key = rest.Slice(sizeof(Head), keyBytes);
+            undo.Keep(tree, key, found: null);
+            table.InsertItem(tree, key, rest.Slice(sizeof(Head) + keyBytes, valueBytes));
+            insertedBytes += sizeof(Head) + keyBytes + valueBytes;
+        }
+    }
 
     private bool IsMissing(int tree, ReadOnlySpan<byte> key) =>
         !hashes.Contains(HashOf(tree, key)) && !table.Blocks.ContainsWithoutDeferred(tree, key);

@@ -10,7 +10,7 @@ namespace Gache.Store.Effects;
 /// A command may defer the record of its only key. Any search for a key in that command stores it (<see cref="BlockForest.BeforeKeys"/>).
 /// A later command has the records that it may reach stored before it begins, because a change moves the bytes that a command holds.
 /// </remarks>
-internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo)
+internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo, CatchUpTime catchUp)
 {
     /// <summary>Any later command may have to store all records at once. These take a few milliseconds.</summary>
     private const int MaxBytes = 256 * 1024;
@@ -60,7 +60,9 @@ internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo)
         if (waiting == 0) return;
         if (onlyKey.IsEmpty)
         {
+            long began = catchUp.OwnNow;
             for (; checkedLength < length; checkedLength += BytesOf(HeadAt(checkedLength)->Length)) StoreIfWaiting(HeadAt(checkedLength));
+            catchUp.LeaveOutSince(began);
         }
         else if (places[PlaceOf(onlyKey)] is > 0 and var word) StoreIfWaiting(HeadAt((word - 1) * sizeof(long)));
     }

@@ -37,7 +37,7 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override bool LabelsLongMembers => Store.FeatureLevel >= FeatureGates.LabeledMembers;
 
-    private DeferredItems Deferred => field ??= new(table, undo, Store.Pager);
+    private DeferredItems Deferred => field ??= new(table, undo, Store.Pager, CatchUp);
 
     /// <inheritdoc/>
     public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind, out StoredBytes headless)

@@ -411,7 +411,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// </remarks>
     private int? Defer(int slot, scoped in RecordDraft record, bool endsCommand = false, BlockRecord? found = null)
     {
-        if ((deferredKeys ??= new(table, undo)).FindPlace(slot, record) is not { } place) return null;
+        if ((deferredKeys ??= new(table, undo, CatchUp)).FindPlace(slot, record) is not { } place) return null;
         BlockRecord old = found.GetValueOrDefault();
         bool exists = found is not null || table.Blocks.TryFind(slot, record.Key, out old);
         if (exists && (old.IsLarge || (old.IsHead && !endsCommand && !CollectionHead.IsCompactIn(old.Tail)))) return null;
