@@ -25,7 +25,7 @@ internal static class Strace
         ];
     }
 
-    /// <summary>Returns the wrapper for a process whose syncs block, from the given one on, until its <see cref="HeldSyncs"/> end.</summary>
+    /// <summary>Returns the wrapper for a process whose syncs block, from the given one on. See <see cref="HeldSyncs"/>.</summary>
     /// <remarks>It does not use --seccomp-bpf: with that option every sync would fail after strace has ended.</remarks>
     public static string[] HoldSyncs(string output, int from)
     {

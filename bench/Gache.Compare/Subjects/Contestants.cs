@@ -47,7 +47,12 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
         if (options.Wants(Garnet)) await StartGarnetAsync(stop).ConfigureAwait(false);
 
         // Only redis-benchmark can ask these two.
-        if (options.Only?.Contains(BareRedis) is true) subjects.Add(await StartBareRedisAsync(BareRedis, "Kestrel's connections alone, as gache uses them: one value in memory, nothing stored", [], stop, "redis").ConfigureAwait(false));
+        if (options.Only?.Contains(BareRedis) is true)
+        {
+            const string What = "Kestrel's connections alone, as gache uses them: one value in memory, nothing stored";
+            subjects.Add(await StartBareRedisAsync(BareRedis, What, [], stop, "redis").ConfigureAwait(false));
+        }
+
         if (options.Only?.Contains(LimitRedis) is true)
         {
             const string What = "the same connections, gache's store, and one log file with a thread of its own; each SET synced";
