@@ -49,7 +49,8 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     }
 
     /// <summary>Defers an item if it is new and small, and if there is space. For cursors that is a change of the table.</summary>
-    public bool TryAdd(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <remarks>For an item at an end of its list, <paramref name="isPushedFirst"/> names that end.</remarks>
+    public bool TryAdd(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool? isPushedFirst)
     {
         if (hashes.Count >= Math.Min(MaxItems, pager.BudgetBytes / BudgetBytesOfItem)) return false;
         if (key.Length + value.Length > BlockRecord.InlineBytesMax || table.Blocks.IsEmpty(tree)) return false;
@@ -57,20 +58,13 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
         if (isKnown ? lastSearch.IsFound : !IsMissing(tree, key)) return false;
         if (!hashes.Add(HashOf(tree, key))) return false;
         var head = new Head(tree, (ushort)key.Length, (ushort)value.Length);
+        int at = items.Length;
         items.WriteBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<Head>(in head)));
         items.WriteBytes(key);
         items.WriteBytes(value);
+        if (isPushedFirst is { } isFirst) lastPush = (at, items.Length, isFirst);
         table.NoteDeferredChange();
         table.Blocks.BeforeItems = Inserting;
-        return true;
-    }
-
-    /// <summary>Does <see cref="TryAdd"/> for an item that comes before or behind all others of its list.</summary>
-    public bool TryPush(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isFirst)
-    {
-        int at = items.Length;
-        if (!TryAdd(tree, key, value)) return false;
-        lastPush = (at, items.Length, isFirst);
         return true;
     }
 

@@ -140,8 +140,8 @@ public sealed partial class Rehearsal
         Spend((WorkOfChange / 2) + (2L * value.Length));
         if (value.Length > StoreLimits.MaxStoredBytes) Refuse(CommandEnd.TooLarge);
         if (!TryChange(collection)) return false;
-        if (isPushedFirst is { } isFirst ? !IsLong && Deferred.TryPush(collection.Tree, key, value, isFirst)
-            : collection.Kind != ValueKind.List && TryDefer(collection.Tree, key, value)) // other changes of a list go on reading it
+        bool mayDefer = collection.Kind != ValueKind.List || isPushedFirst is not null; // other changes of a list go on reading it
+        if (mayDefer && TryDefer(collection.Tree, key, value, isPushedFirst))
         {
             WriteItem(collection, key, value, old: null);
             return true;
@@ -256,7 +256,8 @@ public sealed partial class Rehearsal
     }
 
     /// <summary>A long command defers nothing, because its leaves may leave memory, and the copies would need more of it.</summary>
-    private bool TryDefer(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => !IsLong && Deferred.TryAdd(tree, key, value);
+    private bool TryDefer(int tree, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool? isPushedFirst = null) =>
+        !IsLong && Deferred.TryAdd(tree, key, value, isPushedFirst);
 
     /// <summary>Writes and counts the effect that sets an item.</summary>
     private void WriteItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, BlockRecord? old)
