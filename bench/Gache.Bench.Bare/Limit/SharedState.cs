@@ -19,14 +19,14 @@ internal sealed class SharedState : IDisposable
     {
         lock (gate)
         {
-            for (Waiter? each = newest, ahead = newest; each is not null; each = each.Next)
+            for (Waiter? each = newest; each is not null;)
             {
                 int count = 0;
-                for (bool isDue = ahead == each; isDue && count < Ahead && ahead is not null; ahead = ahead.Next)
+                for (Waiter? ahead = each; count < Ahead && ahead is not null; ahead = ahead.Next)
                     next[count++] = Command.KeyOf(ahead.Command);
 
                 if (count > 1) store.Expect(next.AsSpan(0, count), areWritten: true);
-                each.Revision = store.Apply(store.AppliedIndex + 1, each.Command).Revision;
+                for (; count > 0; count--, each = each.Next) each!.Revision = store.Apply(store.AppliedIndex + 1, each.Command).Revision;
             }
         }
     }
