@@ -8,10 +8,8 @@ internal sealed class HistorySpace(HistoryFile? file)
     /// <summary>The usual length of a chunk, in bytes.</summary>
     public const int ChunkBytes = 256 * 1024;
 
-    /// <summary>A batch of large values fills several chunks before the file frees one. New ones would cause full collections.</summary>
-    private const int MaxSpares = 4;
-
-    private readonly ConcurrentQueue<byte[]> spares = new();
+    // A new chunk is a large object, and a few of those cause a full collection. Freed chunks stay in memory until then anyway.
+    private readonly ConcurrentStack<WeakReference<byte[]>> freed = new();
     private long inMemory;
     private int losses;
 
@@ -27,14 +25,17 @@ internal sealed class HistorySpace(HistoryFile? file)
     public byte[] Take(int size)
     {
         Interlocked.Add(ref inMemory, size);
-        return size == ChunkBytes && spares.TryDequeue(out byte[]? spare) ? spare : GC.AllocateUninitializedArray<byte>(size);
+        while (size == ChunkBytes && freed.TryPop(out WeakReference<byte[]>? chunk))
+            if (chunk.TryGetTarget(out byte[]? bytes)) return bytes;
+
+        return GC.AllocateUninitializedArray<byte>(size);
     }
 
     /// <summary>Frees memory that has no readers any more.</summary>
     public void GiveBack(byte[] bytes)
     {
         Interlocked.Add(ref inMemory, -bytes.Length);
-        if (bytes.Length == ChunkBytes && spares.Count < MaxSpares) spares.Enqueue(bytes);
+        if (bytes.Length == ChunkBytes) freed.Push(new(bytes));
     }
 
     public void NoteLoss() => Interlocked.Increment(ref losses);
