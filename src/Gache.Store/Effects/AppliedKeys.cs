@@ -438,7 +438,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     }
 
     /// <summary>Finds an item, given its key in the tree.</summary>
-    internal virtual bool TryFindItem(int tree, ReadOnlySpan<byte> key, out BlockRecord record) =>
+    internal virtual bool TryFindItem(int tree, ReadOnlySpan<byte> key, bool keepsBytes, out BlockRecord record) =>
         store.Table.Blocks.TryFind(tree, key, out record);
 
     /// <inheritdoc cref="DeferredItems.LastPushed"/>

@@ -8,7 +8,7 @@ namespace Gache.Store.Effects;
 
 /// <summary>New items that a rehearsal inserts only if it reads items again. Otherwise it saves both the insert and its undo.</summary>
 /// <remarks>
-/// Any search in a tree of items inserts them first (<see cref="BlockForest.BeforeItems"/>), unless it is for a missing item.
+/// Any search in a tree of items inserts them first (<see cref="BlockForest.BeforeItems"/>), unless it returns no bytes of an item.
 /// So nobody holds the bytes of an item while some are deferred, and no reader has to merge two sources.
 /// The table's counts and its loads from disk do not see deferred items. Commands take their counts from the heads.
 /// </remarks>
@@ -38,10 +38,12 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     private Action Inserting => field ??= Insert;
 
     /// <summary>Finds an item, as <see cref="BlockForest.TryFind(int, ReadOnlySpan{byte}, out BlockRecord)"/> does.</summary>
-    public bool TryFind(int tree, ReadOnlySpan<byte> key, out BlockRecord record)
+    /// <remarks>Unless the caller <paramref name="keepsBytes"/>, the record is valid only until the next search.</remarks>
+    public bool TryFind(int tree, ReadOnlySpan<byte> key, bool keepsBytes, out BlockRecord record)
     {
-        record = default;
-        bool isFound = (IsEmpty || !IsMissing(tree, key)) && table.Blocks.TryFind(tree, key, out record);
+        bool isFound = IsEmpty || hashes.Contains(HashOf(tree, key))
+            ? table.Blocks.TryFind(tree, key, out record)
+            : table.Blocks.TryFindWithoutDeferred(tree, key, out record) && (!keepsBytes || table.Blocks.TryFind(tree, key, out record));
         lastSearch = (tree, table.Version, isFound);
         lastKey.Clear();
         lastKey.WriteBytes(key);
@@ -55,7 +57,7 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
         if (hashes.Count >= Math.Min(MaxItems, pager.BudgetBytes / BudgetBytesOfItem)) return false;
         if (key.Length + value.Length > BlockRecord.InlineBytesMax || table.Blocks.IsEmpty(tree)) return false;
         bool isKnown = lastSearch.Tree == tree && lastSearch.Version == table.Version && key.SequenceEqual(lastKey.Written);
-        if (isKnown ? lastSearch.IsFound : !IsMissing(tree, key)) return false;
+        if (isKnown ? lastSearch.IsFound : table.Blocks.TryFindWithoutDeferred(tree, key, out _)) return false;
         if (!hashes.Add(HashOf(tree, key))) return false;
         var head = new Head(tree, (ushort)key.Length, (ushort)value.Length);
         int at = items.Length;
@@ -130,9 +132,6 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
             insertedBytes += sizeof(Head) + keyBytes + valueBytes;
         }
     }
-
-    private bool IsMissing(int tree, ReadOnlySpan<byte> key) =>
-        !hashes.Contains(HashOf(tree, key)) && !table.Blocks.ContainsWithoutDeferred(tree, key);
 
     private readonly record struct Head(int Tree, ushort KeyBytes, ushort ValueBytes);
 }

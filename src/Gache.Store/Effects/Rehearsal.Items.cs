@@ -128,7 +128,8 @@ public sealed partial class Rehearsal
     }
 
     /// <inheritdoc/>
-    internal override bool TryFindItem(int tree, ReadOnlySpan<byte> key, out BlockRecord record) => Deferred.TryFind(tree, key, out record);
+    internal override bool TryFindItem(int tree, ReadOnlySpan<byte> key, bool keepsBytes, out BlockRecord record) =>
+        Deferred.TryFind(tree, key, keepsBytes, out record);
 
     /// <inheritdoc/>
     internal override ReadOnlySpan<byte> LastPushed(int tree, bool isFirst) => Deferred.LastPushed(tree, isFirst);

@@ -180,7 +180,11 @@ public sealed partial class Collection
     }
 
     /// <summary>Returns true if there is an item with this key. It reads no cold value.</summary>
-    public bool Contains(ReadOnlySpan<byte> key) => TryFind(key, out _);
+    public bool Contains(ReadOnlySpan<byte> key) => TryFind(key, out _, keepsBytes: false);
+
+    /// <summary>Returns true if an item has this value. In a rehearsal, that is cheaper than <see cref="TryGet"/>.</summary>
+    public bool Holds(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        TryFind(key, out BlockRecord record, keepsBytes: false) && record.Value.SequenceEqual(value);
 
     /// <summary>Returns the expiry of an item; null if there is no such item.</summary>
     public Expiry? ExpiryOf(ReadOnlySpan<byte> key) => TryFind(key, out BlockRecord record) ? keys.ExpiryOf(Slot, record.Due) : null;
@@ -327,14 +331,14 @@ public sealed partial class Collection
     }
 
     [SkipLocalsInit]
-    private bool TryFind(ReadOnlySpan<byte> key, out BlockRecord record)
+    private bool TryFind(ReadOnlySpan<byte> key, out BlockRecord record, bool keepsBytes = true)
     {
         keys.Spend(WorkOfSearch);
         record = default;
         if (!Exists) return false;
         Span<byte> stored = Stored(key, stackalloc byte[ItemKeys.MaxBytes]);
         bool isFound = ascending.Version == table.Version ? ascending.Search!.TryFind(stored, out record)
-            : keys.TryFindItem(Tree, stored, out record);
+            : keys.TryFindItem(Tree, stored, keepsBytes, out record);
         return isFound && Shows(record);
     }
 

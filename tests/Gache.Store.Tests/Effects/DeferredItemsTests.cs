@@ -39,6 +39,24 @@ public sealed class DeferredItemsTests : IDisposable
     }
 
     [Fact]
+    public void A_search_that_returns_no_bytes_inserts_items_only_if_it_needs_one_of_them()
+    {
+        Run(items => items.Put("a"u8, "first"u8));
+        Run(items => Assert.True(items.Holds("a"u8, "first"u8)));
+        Run(items => items.Put("b"u8, "second"u8));
+        Run(items => Assert.Equal((true, false), (items.Holds("a"u8, "first"u8), items.Holds("a"u8, "second"u8))));
+        Apply(keys.End());
+
+        keys.Begin(default);
+        Run(items => items.Put("c"u8, "third"u8));
+        Run(items => Assert.True(items.Contains("a"u8) && items.Holds("b"u8, "second"u8) && !items.Holds("b"u8, "first"u8)));
+        Assert.Equal(Stored + 2, store.Table.ItemCount);
+        Run(items => Assert.True(items.TryGet("a"u8, out _)));
+        Assert.Equal(Stored + 3, store.Table.ItemCount);
+        Apply(keys.End());
+    }
+
+    [Fact]
     public void A_later_command_finds_an_item_by_its_key_and_by_its_rank()
     {
         Run(items => Assert.True(items.Put("a"u8, "first"u8)));

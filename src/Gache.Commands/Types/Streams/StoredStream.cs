@@ -187,9 +187,8 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
         fields.Clear();
         value.Clear();
         StreamEntry.Split(packed, fields, value);
-        ReadOnlySpan<byte> shared = SharedFields;
-        if (fields.Written.SequenceEqual(shared)) return value.Written;
-        if (!shared.IsEmpty && Length > 0) return packed;
+        if (Items.Holds([], fields.Written)) return value.Written;
+        if (Length > 0 && Items.Contains([])) return packed;
         Items.Put([], fields.Written);
         return value.Written;
     }
