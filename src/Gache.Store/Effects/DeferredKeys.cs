@@ -13,7 +13,7 @@ namespace Gache.Store.Effects;
 internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo, CatchUpTime catchUp)
 {
     /// <summary>Any later command may have to store all records at once. These take a few milliseconds.</summary>
-    private const int MaxBytes = 256 * 1024;
+    private const int MaxBytes = ushort.MaxValue * sizeof(long);
 
     /// <summary>A place takes one record in a rehearsal. So a busy key is deferred only once.</summary>
     private const int Places = 4_096;

@@ -11,18 +11,15 @@ internal static class DumpCommands
     /// <summary>A payload exists in a growing buffer, as a whole, and in the reply.</summary>
     private const int CopiesOfPayload = 4;
 
-    /// <summary>The rows of the table. Their reach keeps them at a leader, because only that has items.</summary>
+    /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("DUMP", "key", 2, "returns the value, serialized in Redis's format", KeyAccess.Read, Dump) with
-        {
-            ReachOf = static _ => Reach.FirstSlot,
-        },
+        Row("DUMP", "key", 2, "returns the value, serialized in Redis's format", KeyAccess.Read, Dump),
         Row(
             "RESTORE", "key milliseconds payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ count]", -4,
             "creates a key from the reply of DUMP", KeyAccess.Write, Restore, CommandTraits.Dangerous) with
         {
-            ReachOf = static _ => Reach.FirstSlot, HasCondition = static args => !args.HasFrom(4, "REPLACE"u8),
+            HasCondition = static args => !args.HasFrom(4, "REPLACE"u8),
         },
     ];
 
