@@ -8,6 +8,7 @@ using Gache.Node.Applications;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Blocked;
 using Gache.Node.Commands.FlowControl;
 using Gache.Node.Requests;
 using Gache.Primitives;
@@ -45,6 +46,7 @@ internal sealed class RedisSession : IDisposable
     private CommandRun? run; // only while commands on keys run
     private ClientTracking? tracking;
     private WorkerCredit? credit;
+    private LastTry? lastTry;
     private IDisposable? publishersHold;
     private Script? foundScript; // for the next command; the cache may have no memory for it
 
@@ -189,6 +191,9 @@ internal sealed class RedisSession : IDisposable
     /// <summary>Set while a command waits for items or replicas. Any thread may read it.</summary>
     public BlockedClient? Blocked { get; set; }
 
+    /// <summary>Cancelled when no try of a blocking command may take an item for this client any more.</summary>
+    public CancellationToken TriesEnd => (lastTry ??= new(host.Router.Time, connection.RequestAborted)).Late;
+
     /// <summary>The options of the client's commands.</summary>
     public CallOptions Options => new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes)
     {
@@ -257,10 +262,16 @@ internal sealed class RedisSession : IDisposable
 
         // The turn comes before the plan, so that a waiting client holds nothing but its commands' bytes.
         TurnEnd = isAlone ? Next + 1 : Arrived.Count;
-        if (!NextTurn.IsAtOwnShard(this, head, row, hasScript: foundScript is not null)) return BeginTurnAsync(default, hasWaited: false);
+        bool mayBlock = row is { Blocking: not null } && MayNextBlock();
+        if (!NextTurn.IsAtOwnShard(this, head, row, hasScript: foundScript is not null)
+            || (mayBlock && !BlockedClient.MayTakeShortcut(this, row, ArgsAt(head))))
+            return BeginTurnAsync(default, hasWaited: false);
+
+        if (mayBlock && reply.Unflushed > 0) return connection.FlushAsync(); // no deadline sends earlier replies during a try
         TurnSize size = NextTurn.Measure(this, head, row, out int end);
         if (!IsStalled) TurnEnd = end; // in an outage, each turn would wait for its own deadline
-        return Turns.TryBegin(size) is { IsHeld: true } turn ? BeginTurnAsync(turn, hasWaited: false) : WaitAndRunTurnAsync(size);
+        Turn turn = Turns.TryBegin(size);
+        return turn.IsHeld || mayBlock ? BeginTurnAsync(turn, hasWaited: false) : WaitAndRunTurnAsync(size);
     }
 
     /// <summary>Returns the promise that this client's reads need at the moment.</summary>
@@ -518,6 +529,7 @@ internal sealed class RedisSession : IDisposable
         Usage?.CountConnection(-1);
         Usage = null;
         login.EndLoan();
+        lastTry?.Dispose();
         Watch.Dispose();
         ReplyMemory.Dispose();
     }

@@ -97,6 +97,9 @@ internal record struct ShardResult(
     /// <summary>True if the leader has handed a call back, because the client's node must execute it in another way.</summary>
     public readonly bool IsHandedBack => Kind is ShardResultKind.MustSplit or ShardResultKind.MustRunLong or ShardResultKind.MustYield;
 
+    /// <summary>True if the try of a blocking command has taken items, so that the command ends.</summary>
+    public readonly bool HasTakenItems => Kind == ShardResultKind.Replied && HasChanged && !Replies.IsNull(Value.Span);
+
     /// <summary>The error that is the whole reply of a call; null for any other result.</summary>
     public readonly RespError? ReplyError => Kind == ShardResultKind.Replied ? ErrorAt(ReplyKinds.WholeReply, Value.Span) : null;
 

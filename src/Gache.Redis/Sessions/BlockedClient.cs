@@ -5,6 +5,7 @@ using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Redis.Tracking;
+using Gache.Replication;
 
 namespace Gache.Redis.Sessions;
 
@@ -29,11 +30,17 @@ internal sealed class BlockedClient(Router router) : IDisposable
     /// <summary>The command that waits for items; null if the client waits for replicas.</summary>
     public BlockedCommand? Command { get; private set; }
 
+    /// <summary>Returns true if a command may block, and if its first try may take the shortcut. See DESIGN.md.</summary>
+    public static bool MayTakeShortcut(RedisSession session, RedisCommand? row, in RespArgs args) =>
+        row is { IsWrite: true, Blocking: { } blocking } && row.Takes(args.Count) && blocking.TimeoutOf(args) is not null
+        && session is { Tracking: null, Host: { Shard.Status.Role: ReplicaRole.Leader, Monitor.IsOn: false } }
+        && session.Connection is { HasLeft: false, Stopping.IsCancellationRequested: false };
+
     /// <summary>Runs a blocking command. Its operation is done afterwards.</summary>
     /// <param name="session">The connection.</param>
-    /// <param name="operation">The operation of the command.</param>
-    /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
-    public static async Task RunAsync(RedisSession session, CommandOperation operation, long timeout)
+    /// <param name="operation">The operation of the command. It may have had a first try that has taken nothing.</param>
+    /// <param name="terms">The command's timeout and its place in line.</param>
+    public static async Task RunAsync(RedisSession session, CommandOperation operation, WaitTerms terms)
     {
         IClientConnection connection = session.Connection;
         if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
@@ -46,7 +53,7 @@ internal sealed class BlockedClient(Router router) : IDisposable
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
         if (session.Host.Shard is { } own)
         {
-            client.Command = new BlockedCommand(session.Host.Runner.Blocking, own, operation, timeout)
+            client.Command = new BlockedCommand(session.Host.Runner.Blocking, own, operation, terms)
             {
                 Gone = gone, IsAway = connection.IsAway, Entered = Enter,
                 IsUnblocked = () => client.IsUnblocked, Unblocking = client.Unblocking,
@@ -57,7 +64,7 @@ internal sealed class BlockedClient(Router router) : IDisposable
         }
 
         session.Blocked = null;
-        if (!operation.IsDone) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
+        if (!operation.IsDone || client.Command is null) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
         bool isEmpty = operation.Error is null && Replies.IsNull(operation.Result.Value.Span);
         if (client.End() && isEmpty) operation.End(ShardResult.Error(Unblocked));
 

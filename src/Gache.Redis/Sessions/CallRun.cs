@@ -29,6 +29,9 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
     /// <summary>True if a command may change keys.</summary>
     public bool HasWrites { get; private set; }
 
+    /// <summary>True if the first call is a try that has taken nothing. It is the only call then.</summary>
+    public bool MayWait => request is { HasFirstTries: true } && !HasEnded(ends[0]);
+
     /// <summary>The shard that executes the calls on the shortcut.</summary>
     public IShard Own { get; private set; } = null!;
 
@@ -59,7 +62,9 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
     public ReadLevel LevelFor(RedisSession session, IShard own) => HasWrites ? ReadLevel.Linearizable : session.LevelOfReads(own);
 
     /// <summary>Prepares the shortcut. Returns false if a call is not for this node, or if the session needs to know its keys.</summary>
-    public bool TryTake(RedisSession session)
+    /// <param name="session">The session.</param>
+    /// <param name="areTries">True if all calls are the first tries of blocking commands.</param>
+    public bool TryTake(RedisSession session, bool areTries)
     {
         if (session is not { IsEnding: false, IsTracking: false, Watch.Count: 0 } || host.Shard is not { } own) return false;
         ReadOnlySpan<CommandCall> calls = CollectionsMarshal.AsSpan(kept)[..Count];
@@ -70,8 +75,18 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
             if (!host.Runner.IsForOwnReplica(call, here)) return false;
 
         if (sent.Length != Count) (sent, ends) = (calls.ToArray(), new ShardResult[Count]);
-        (Own, request) = (own, host.Runner.RequestOf(sent, replies, here, isLong: false, session.Deadline, gone: default, ends));
+        request = host.Runner.RequestOf(sent, replies, here, isLong: false, session.Deadline, areTries ? session.TriesEnd : default, ends);
+        (Own, request.HasFirstTries) = (own, areTries);
         return true;
+    }
+
+    /// <summary>Drops all but the first calls. The next run plans the others again.</summary>
+    public void KeepFirst(int count)
+    {
+        if (count >= Count) return;
+        kept.RemoveRange(count, Count - count);
+        (sent, ends) = request is null ? ([], []) : (sent[..count], ends[..count]);
+        Count = count;
     }
 
     /// <summary>Executes the calls. Then call <see cref="TakeResults"/>, and <see cref="Reply"/> or <see cref="End"/>.</summary>
@@ -79,11 +94,18 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
     public ValueTask RunAsync(Permit permit) => request!.RunAsync(Own, permit);
 
     /// <summary>Takes the results. Returns true if each call has a reply that is no error, and all fit into one flush.</summary>
+    /// <remarks>Of tries, only those stay that have ended their commands, or else the first one.</remarks>
     public bool TakeResults(RedisSession session)
     {
         ends = request!.End();
         if (replies.Bytes > 0) replies.Become(0);
         session.Turns.Costs.Learn(sent, ends);
+        if (request.HasFirstTries && Array.FindIndex(ends, static end => !HasEnded(end)) is >= 0 and int ended)
+        {
+            KeepFirst(Math.Max(1, ended));
+            if (ended == 0) return false;
+        }
+
         int freeBytes = host.FlushAt;
         foreach (ref readonly ShardResult end in ends.AsSpan())
         {
@@ -149,4 +171,6 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => replies.Dispose();
+
+    private static bool HasEnded(in ShardResult firstTry) => firstTry.HasTakenItems || firstTry.IsUnknown;
 }

@@ -3,6 +3,7 @@ using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Blocked;
 using Gache.Node.Commands.FlowControl;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
@@ -40,7 +41,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private bool isShortcut; // also after the commands have left it
     private bool isDeadlineStarted; // by the search for the first command's script, or by the wait for the turn
     private int droppedBytes; // of a forwarded reply that has found no memory
-    private long? blockingTimeout; // if the run is one command that may wait for items
+    private WaitTerms? blocking; // of the first command, if that may wait for items
     private long began; // on the host's timer
     private (IShard Own, List<CommandOperation> Open)? round; // the last request of the general route
     private Func<bool>? mayGoOn;
@@ -69,7 +70,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         permit = isPlain ? plain.Permit : grant.Present; // it ends if a right is lost during the checks
         if (!isPlain) Plan(grant, unknown, foundScript, isLate);
         isShortcut = isPlain || MayCallsTakeShortcut();
-        if (!isShortcut) AddOperations();
+        if (!isShortcut) PlanGeneralRoute();
         end = first + (isPlain ? plain.Count : isShortcut ? calls.Count + queued.Count : commands.Count);
         if (isLate) operations.ForEach(static one => one.FailAsLate());
         if (host.Monitor.IsOn) ShowToMonitors();
@@ -81,9 +82,9 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     public ValueTask BeginAsync()
     {
         began = host.Timer.Now;
-        if (!isShortcut) return blockingTimeout is null && NeedsRound() ? BeginRoundAsync() : default;
+        if (!isShortcut) return blocking is null && NeedsRound() ? BeginRoundAsync() : default;
         StartDeadline();
-        if (!isPlain) return ArmIfWaiting(calls.RunAsync(permit));
+        if (!isPlain) return blocking is null ? ArmIfWaiting(calls.RunAsync(permit)) : calls.RunAsync(permit);
         if (plain.HasWrites) session.Written.AddOwn();
         return ArmIfWaiting(plain.RunAsync(copying));
     }
@@ -93,6 +94,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     {
         if (!isShortcut) return RunRoundsAsync(hasRun: round is not null);
         bool isUsual = isPlain ? plain.HasGoneWell() : calls.TakeResults(session);
+        if (blocking is not null) (end, blocking) = (first + calls.Count, calls.MayWait ? blocking : null);
         if (isUsual) turn.End(hasProgress: true);
         if (isPlain) session.Turns.Costs.ForgetReplies();
         isUsual = isUsual && ((isPlain && plain.HasWrites) || permit.SurelyHolds);
@@ -124,7 +126,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         queued.Clear();
         plain.Clear();
         ReleaseCopies();
-        (session, permit, turn, round, blockingTimeout, droppedBytes) = (null!, null!, default, null, null, 0);
+        (session, permit, turn, round, blocking, droppedBytes) = (null!, null!, default, null, null, 0);
         int kept = pool.KeptCommands;
         if (keptOperations.Count > kept) keptOperations.RemoveRange(kept, keptOperations.Count - kept);
         if (commands.Capacity > kept) (operations.Capacity, commands.Capacity, keptOperations.Capacity) = (0, 0, kept);
@@ -150,10 +152,11 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     {
         ReleaseCopies(); // of a shortcut that was not taken
         CallOptions options = session.ReadOptions;
-        for (int at = first; at < session.TurnEnd && blockingTimeout is null; at++)
+        for (int at = first; at < session.TurnEnd; at++)
         {
             ref readonly RespArgs args = ref session.ArgsAt(at);
             RedisCommand? command = session.RowAt(at);
+            if (blocking is not null && !(turn.IsHeld && BlockedClient.MayTakeShortcut(session, command, args))) return;
             RespError? error = session.ErrorOfForm(command, args);
             if (error is null && (!command!.IsOnKeys || session.Queue is not null))
             {
@@ -179,17 +182,20 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
 
             if (error is not null)
             {
+                if (blocking is not null) return;
                 session.Queue?.IsBroken = true;
                 AddOperations(); // of the commands before it
                 commands.Add(new PlannedCommand(command, null, error) { HasWrongScript = invocation.Script?.Error?.IsTemporary is false });
                 continue;
             }
 
-            long? timeout = command!.Blocking?.TimeoutOf(args);
-            if (timeout is not null && at > first) return;
-            blockingTimeout = timeout;
-            if (timeout is not null) options = session.Options;
-            if (command.ReachOf is null) Add(invocation, options);
+            if (blocking is null && command!.Blocking?.TimeoutOf(args) is { } timeout)
+            {
+                if (at > first) return;
+                (blocking, options) = (host.Runner.Blocking.Arrive(timeout), session.Options);
+            }
+
+            if (command!.ReachOf is null) Add(invocation, options);
             else Add(invocation, options with { Rights = grant.KeyRights });
         }
     }
@@ -225,9 +231,21 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         return error is null && command.Applications.Level > 0 ? command.Applications.ErrorOfLevel(session, command) : error;
     }
 
-    /// <summary>Returns true if no command is refused or blocks, and if this node's replica may get all their calls at once.</summary>
-    private bool MayCallsTakeShortcut() => calls.Count > 0 && commands.Count == 0 && blockingTimeout is null && turn.IsHeld
-        && permit.SurelyHolds && calls.TryTake(session) && (calls.HasWrites || ReserveCopies(calls.Count) == calls.Count);
+    /// <summary>Returns true if no command is refused, and if this node's replica may get all their calls at once.</summary>
+    private bool MayCallsTakeShortcut() => calls.Count > 0 && commands.Count == 0 && turn.IsHeld && permit.SurelyHolds
+        && calls.TryTake(session, areTries: blocking is not null) && (calls.HasWrites || ReserveCopies(calls.Count) == calls.Count);
+
+    /// <summary>Gives the calls their operations. A blocking command runs alone here, and takes a turn for each try.</summary>
+    private void PlanGeneralRoute()
+    {
+        if (blocking is not null)
+        {
+            calls.KeepFirst(1);
+            turn.Dispose();
+        }
+
+        AddOperations();
+    }
 
     /// <summary>Returns the script of an arrived command, if it is at hand.</summary>
     private Script? ScriptOf(in Invocation command, int at, Script? ofFirst) =>
@@ -266,10 +284,11 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private async ValueTask LeaveShortcutAsync()
     {
         (IShard own, ReadLevel? again) = isPlain ? HandOverPlain() : HandOverCalls();
-        if (!operations[0].IsDone) await ExecuteAsync(own, operations, again).ConfigureAwait(false);
+        if (blocking is null && !operations[0].IsDone) await ExecuteAsync(own, operations, again).ConfigureAwait(false);
         turn.End(operations[0].Result.ShowsProgress);
-        HoldReplies(operations);
-        await RunRoundsAsync(hasRun: true).ConfigureAwait(false);
+        if (blocking is null) HoldReplies(operations);
+        else await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false); // as the runner does after a try
+        await RunRoundsAsync(hasRun: blocking is null).ConfigureAwait(false);
     }
 
     /// <summary>Gives the results to operations. Returns the shard, and a level if its replica must be asked again.</summary>
@@ -313,9 +332,9 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private async ValueTask RunRoundsAsync(bool hasRun)
     {
         RespWriter reply = session.Reply;
-        if (blockingTimeout is { } timeout) // its wait has no deadline, and does not count as slow
+        if (blocking is { } terms) // its wait has no deadline, and does not count as slow
         {
-            await BlockedClient.RunAsync(session, operations[0], timeout).ConfigureAwait(false);
+            await BlockedClient.RunAsync(session, operations[0], terms).ConfigureAwait(false);
             HoldReplies(operations);
             began = host.Timer.Now;
         }
@@ -332,7 +351,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             turn.Dispose(); // if nothing has run. No client may hold a turn while the node waits for it
 
             // A right may also end while this thread stands still, and so sees no wait (P13). A blocking command checks its own.
-            if (blockingTimeout is null) await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
+            if (blocking is null) await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
             if (session.Deadline.IsArmed)
             {
                 if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
@@ -353,7 +372,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         }
 
         // The client got an item that was taken for it. Its later commands have waited, and it may have written newer values.
-        if (blockingTimeout is not null && session.Connection.RequestAborted.IsCancellationRequested) session.IsEnding = true;
+        if (blocking is not null && session.Connection.RequestAborted.IsCancellationRequested) session.IsEnding = true;
         if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
         session.EndRun();
     }
@@ -541,7 +560,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         // A reply that this node has made had its memory a moment ago. A copy of the shortcut, or a leader's reply, never had any.
         CommandOperation head = open[0];
         bool isUncounted = head.WasForwarded || head.Result.Kind == ShardResultKind.Read;
-        bool mayRunAgain = head.IsRead && blockingTimeout is null && !open.Skip(1).Any(static one => one.IsDone);
+        bool mayRunAgain = head.IsRead && blocking is null && !open.Skip(1).Any(static one => one.IsDone);
         if (isUncounted && mayRunAgain && head.CopiedBytes > host.FlushAt)
         {
             (held, droppedBytes, isPlain) = (held - head.CopiedBytes, head.WasForwarded ? head.CopiedBytes : 0, false);

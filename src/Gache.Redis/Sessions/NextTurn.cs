@@ -18,7 +18,7 @@ internal static class NextTurn
     /// <param name="hasScript">True if the session has looked for the command's script.</param>
     public static bool IsAtOwnShard(RedisSession session, int head, [NotNullWhen(true)] RedisCommand? row, bool hasScript)
     {
-        if (row is not { IsOnKeys: true, Blocking: null } || session.Queue is not null) return false;
+        if (row is not { IsOnKeys: true } || session.Queue is not null) return false;
         if (row.Script == ScriptArgument.Function && !hasScript) return false;
         if (session.Host.Router.Cluster is null) return true;
         RespArgs args = session.Arrived[head];

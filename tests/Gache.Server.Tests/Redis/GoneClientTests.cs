@@ -93,7 +93,8 @@ public sealed class GoneClientTests
         CommandOperation step = new CommandOperation().Begin(TestNode.Free, pop, new CallOptions(false, 1_000, 1_000));
         int checks = 0, away = 1;
         bool IsAway() => Interlocked.Increment(ref checks) > 0 && Volatile.Read(ref away) == 1;
-        Task blocked = new BlockedCommand(piped.Server.Runner.Blocking, node.Shard, step, 0) { IsAway = IsAway }.RunAsync();
+        BlockedCalls calls = piped.Server.Runner.Blocking;
+        Task blocked = new BlockedCommand(calls, node.Shard, step, calls.Arrive(0)) { IsAway = IsAway }.RunAsync();
         await UntilAsync(() => Volatile.Read(ref checks) > 0);
         Assert.Equal(":1", await producer.AskLineAsync("RPUSH jobs a"));
         int before = Volatile.Read(ref checks);

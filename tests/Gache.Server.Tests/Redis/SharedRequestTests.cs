@@ -120,7 +120,8 @@ public sealed class SharedRequestTests
         CommandRunner runner = RunnerOf(node, router);
         node.Leader!.Waits = new WaitHandler(() => node.Shards[0], router, node.Leader.Parts!);
         List<CommandOperation> pops = Pipeline([.. Enumerable.Repeat("BLPOP jobs 0", jobs)]);
-        Task workers = Task.WhenAll(pops.Select(pop => new BlockedCommand(runner.Blocking, node.Node.Shard, pop, 0).RunAsync()));
+        BlockedCalls calls = runner.Blocking;
+        Task workers = Task.WhenAll(pops.Select(pop => new BlockedCommand(calls, node.Node.Shard, pop, calls.Arrive(0)).RunAsync()));
         await RunUntilAsync(() => node.Leader.Count == 1 + jobs); // their first tries, and a wait for each
 
         CommandOperation push = OperationOf($"RPUSH jobs {string.Join(' ', Enumerable.Range(1, jobs))}");

@@ -11,6 +11,7 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
     private const int BusyWorkers = 12;
     private const double RacesWithWait = 0.25;
     private const double IsInterrupted = 0.3;
+    private const double IsPipeline = 0.1;
     private static readonly Interruption[] Interruptions = Enum.GetValues<Interruption>();
     private static readonly int[] Pushes = [1, 1, 2, 2, 3, 4, 4, Burst];
     private static readonly int[] Timeouts = [0, 0, 0, 30, 4_000];
@@ -96,6 +97,7 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
     {
         if (redis.HasOnlyRaces || random.Chance(RacesWithWait)) Race(queue, jobs: 1);
         if (IsBusy(queue) && random.Chance(0.5 / Burst)) Race(queue, Burst); // fewer jobs than workers take, so that they go on waiting
+        if (IsBusy(queue) && random.Chance(IsPipeline)) await TakeSeveralAsync(connection, queue).ConfigureAwait(false);
         if (!redis.HasOnlyRaces && random.Chance(IsInterrupted))
         {
             TimeSpan most = random.Chance(RacesWithWait) ? MostUntilWait : MostRest;
@@ -115,6 +117,18 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
             if (redis.Connect(Worker) is { } connection) await PushAsync(connection, queue, jobs).ConfigureAwait(false);
             racing--;
         }));
+    }
+
+    /// <summary>Sends a pipeline of takes. Its replies come together, so they do not show how long each has waited.</summary>
+    private async Task TakeSeveralAsync(RedisSocket connection, JobQueue queue)
+    {
+        TimeSpan began = redis.Now;
+        foreach (RedisReply reply in await connection.BlockAsync(queue.Take(milliseconds: 30), times: 3).ConfigureAwait(false))
+        {
+            if (queue.SeeTake(reply, began, redis.Now, isUndisturbed: false) is { } violation) redis.World.Fail(violation);
+            if (reply is { IsExecuted: true, IsNull: false } && queue.Done(reply) is [_, ..] done)
+                await connection.ExecAsync(done).ConfigureAwait(false);
+        }
     }
 
     private async Task<RedisReply> TakeAsync(RedisSocket connection, JobQueue queue, int milliseconds)

@@ -86,6 +86,10 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess nod
     /// <summary>Sends a command that may wait long for items.</summary>
     public async Task<RedisReply> BlockAsync(string command) => (await AskAsync([command], 1, mayWait: true).ConfigureAwait(false))[0];
 
+    /// <summary>Sends such a command several times, as one pipeline.</summary>
+    public Task<RedisReply[]> BlockAsync(string command, int times) =>
+        AskAsync([.. Enumerable.Repeat(command, times)], times, mayWait: true);
+
     /// <summary>Watches keys until the next transaction. Returns false if that was refused.</summary>
     public async Task<bool> WatchAsync(params string[] keys) =>
         (await SendAsync($"WATCH {string.Join(' ', keys)}").ConfigureAwait(false))[0].IsExecuted;

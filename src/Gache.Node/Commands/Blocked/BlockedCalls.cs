@@ -56,13 +56,13 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
     /// <summary>How long a first try may wait for its place.</summary>
     public TimeSpan LeaderTimeout => router.LeaderTimeout;
 
-    /// <summary>Returns the date in ticks, or a little more, so that no two commands of this node have the same.</summary>
-    public long NextArrival()
+    /// <summary>Returns the terms of a command that arrives now. No two commands of this node have the same arrival.</summary>
+    public WaitTerms Arrive(long timeoutMilliseconds)
     {
         long now = router.Time.GetUtcNow().UtcTicks, last;
         do last = Volatile.Read(ref lastArrival);
         while (Interlocked.CompareExchange(ref lastArrival, Math.Max(now, last + 1), last) != last);
-        return Math.Max(now, last + 1);
+        return new(timeoutMilliseconds, router.Time.GetTimestamp(), Arrival: Math.Max(now, last + 1));
     }
 
     /// <summary>Runs a try when the node has a place for it. If its shard makes no progress, it ends with a temporary error.</summary>
