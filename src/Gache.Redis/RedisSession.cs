@@ -33,6 +33,9 @@ internal sealed class RedisSession : IDisposable
 {
     private const int BytesInARow = 2 * 1024 * 1024;
 
+    /// <summary>The pops behind one that takes nothing are planned again. And a client that leaves loses the items of all.</summary>
+    private const int MostTriesInRun = 16;
+
     /// <summary>A node that starts needs a moment to learn the settings of its cluster.</summary>
     private const int MaxStartPolls = 20;
 
@@ -46,7 +49,7 @@ internal sealed class RedisSession : IDisposable
     private CommandRun? run; // only while commands on keys run
     private ClientTracking? tracking;
     private WorkerCredit? credit;
-    private LastTry? lastTry;
+    private LateTries? lateTries;
     private IDisposable? publishersHold;
     private Script? foundScript; // for the next command; the cache may have no memory for it
 
@@ -192,7 +195,7 @@ internal sealed class RedisSession : IDisposable
     public BlockedClient? Blocked { get; set; }
 
     /// <summary>Cancelled when no try of a blocking command may take an item for this client any more.</summary>
-    public CancellationToken TriesEnd => (lastTry ??= new(host.Router.Time, connection.RequestAborted)).Late;
+    public CancellationToken TooLateToTry => (lateTries ??= new(host.Router.Time, connection.RequestAborted)).Token;
 
     /// <summary>The options of the client's commands.</summary>
     public CallOptions Options => new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes)
@@ -262,16 +265,11 @@ internal sealed class RedisSession : IDisposable
 
         // The turn comes before the plan, so that a waiting client holds nothing but its commands' bytes.
         TurnEnd = isAlone ? Next + 1 : Arrived.Count;
-        bool mayBlock = row is { Blocking: not null } && MayNextBlock();
-        if (!NextTurn.IsAtOwnShard(this, head, row, hasScript: foundScript is not null)
-            || (mayBlock && !BlockedClient.MayTakeShortcut(this, row, ArgsAt(head))))
-            return BeginTurnAsync(default, hasWaited: false);
-
-        if (mayBlock && reply.Unflushed > 0) return connection.FlushAsync(); // no deadline sends earlier replies during a try
+        if (!NextTurn.IsAtOwnShard(this, head, row, hasScript: foundScript is not null)) return BeginTurnAsync(default, hasWaited: false);
+        if (row.Blocking is not null && MayNextBlock()) return BeginBlockingAsync(row);
         TurnSize size = NextTurn.Measure(this, head, row, out int end);
         if (!IsStalled) TurnEnd = end; // in an outage, each turn would wait for its own deadline
-        Turn turn = Turns.TryBegin(size);
-        return turn.IsHeld || mayBlock ? BeginTurnAsync(turn, hasWaited: false) : WaitAndRunTurnAsync(size);
+        return Turns.TryBegin(size) is { IsHeld: true } turn ? BeginTurnAsync(turn, hasWaited: false) : WaitAndRunTurnAsync(size);
     }
 
     /// <summary>Returns the promise that this client's reads need at the moment.</summary>
@@ -529,7 +527,7 @@ internal sealed class RedisSession : IDisposable
         Usage?.CountConnection(-1);
         Usage = null;
         login.EndLoan();
-        lastTry?.Dispose();
+        lateTries?.Dispose();
         Watch.Dispose();
         ReplyMemory.Dispose();
     }
@@ -558,6 +556,18 @@ internal sealed class RedisSession : IDisposable
     /// <summary>Returns true for a read that changes nothing for the commands after it.</summary>
     private bool IsOnlyForReply(RedisCommand? command) =>
         Queue is null && Watch.Count == 0 && command is { IsOnKeys: true, IsWrite: false, Blocking: null, Script: ScriptArgument.None };
+
+    /// <summary>Begins a blocking command. Without a free turn it takes the general route, where it does not fail for lateness.</summary>
+    private ValueTask BeginBlockingAsync(RedisCommand row)
+    {
+        if (!BlockedClient.IsBlockingPop(row, ArgsAt(Next)) || !BlockedClient.MayTakeShortcut(this))
+            return BeginTurnAsync(default, hasWaited: false);
+
+        if (reply.Unflushed > 0) return connection.FlushAsync(); // nothing would send them during the try, which the next call begins
+        TurnSize size = NextTurn.Measure(this, Next, row, out int end);
+        TurnEnd = Math.Min(end, Next + MostTriesInRun);
+        return BeginTurnAsync(Turns.TryBegin(size), hasWaited: false);
+    }
 
     private ValueTask BeginTurnAsync(Turn turn, bool hasWaited)
     {

@@ -30,17 +30,20 @@ internal sealed class BlockedClient(Router router) : IDisposable
     /// <summary>The command that waits for items; null if the client waits for replicas.</summary>
     public BlockedCommand? Command { get; private set; }
 
-    /// <summary>Returns true if a command may block, and if its first try may take the shortcut. See DESIGN.md.</summary>
-    public static bool MayTakeShortcut(RedisSession session, RedisCommand? row, in RespArgs args) =>
-        row is { IsWrite: true, Blocking: { } blocking } && row.Takes(args.Count) && blocking.TimeoutOf(args) is not null
-        && session is { Tracking: null, Host: { Shard.Status.Role: ReplicaRole.Leader, Monitor.IsOn: false } }
-        && session.Connection is { HasLeft: false, Stopping.IsCancellationRequested: false };
+    /// <summary>Returns true if a command takes items, and may wait for them.</summary>
+    public static bool IsBlockingPop(RedisCommand? row, in RespArgs args) =>
+        row is { IsWrite: true, Blocking: { } blocking } && row.Takes(args.Count) && blocking.TimeoutOf(args) is not null;
+
+    /// <summary>Returns true if the first tries of a client's blocking pops may take the shortcut. See DESIGN.md.</summary>
+    public static bool MayTakeShortcut(RedisSession session) =>
+        session is { Tracking: null, Watch.Count: 0, Host: { Shard.Status.Role: ReplicaRole.Leader, Monitor.IsOn: false } }
+        && session.Connection is { IsGone: false, RequestAborted.IsCancellationRequested: false, Stopping.IsCancellationRequested: false };
 
     /// <summary>Runs a blocking command. Its operation is done afterwards.</summary>
     /// <param name="session">The connection.</param>
     /// <param name="operation">The operation of the command. It may have had a first try that has taken nothing.</param>
-    /// <param name="terms">The command's timeout and its place in line.</param>
-    public static async Task RunAsync(RedisSession session, CommandOperation operation, WaitTerms terms)
+    /// <param name="start">The command's timeout and its place in line.</param>
+    public static async Task RunAsync(RedisSession session, CommandOperation operation, BlockingStart start)
     {
         IClientConnection connection = session.Connection;
         if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
@@ -53,7 +56,7 @@ internal sealed class BlockedClient(Router router) : IDisposable
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
         if (session.Host.Shard is { } own)
         {
-            client.Command = new BlockedCommand(session.Host.Runner.Blocking, own, operation, terms)
+            client.Command = new BlockedCommand(session.Host.Runner.Blocking, own, operation, start)
             {
                 Gone = gone, IsAway = connection.IsAway, Entered = Enter,
                 IsUnblocked = () => client.IsUnblocked, Unblocking = client.Unblocking,
@@ -64,7 +67,8 @@ internal sealed class BlockedClient(Router router) : IDisposable
         }
 
         session.Blocked = null;
-        if (!operation.IsDone || client.Command is null) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
+        if (client.Command is null) operation.Reopen(); // the result of a first try may be no reply
+        if (!operation.IsDone) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
         bool isEmpty = operation.Error is null && Replies.IsNull(operation.Result.Value.Span);
         if (client.End() && isEmpty) operation.End(ShardResult.Error(Unblocked));
 

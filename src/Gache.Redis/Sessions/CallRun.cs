@@ -29,8 +29,8 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
     /// <summary>True if a command may change keys.</summary>
     public bool HasWrites { get; private set; }
 
-    /// <summary>True if the first call is a try that has taken nothing. It is the only call then.</summary>
-    public bool MayWait => request is { HasFirstTries: true } && !HasEnded(ends[0]);
+    /// <summary>True if the only call is a try that has taken nothing. Its result may still be final, such as an error.</summary>
+    public bool HasEmptyTry => request is { HasFirstTries: true } && !HasEnded(ends[0]);
 
     /// <summary>The shard that executes the calls on the shortcut.</summary>
     public IShard Own { get; private set; } = null!;
@@ -75,7 +75,8 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
             if (!host.Runner.IsForOwnReplica(call, here)) return false;
 
         if (sent.Length != Count) (sent, ends) = (calls.ToArray(), new ShardResult[Count]);
-        request = host.Runner.RequestOf(sent, replies, here, isLong: false, session.Deadline, areTries ? session.TriesEnd : default, ends);
+        CancellationToken gone = areTries ? session.TooLateToTry : default;
+        request = host.Runner.RequestOf(sent, replies, here, isLong: false, session.Deadline, gone, ends);
         (Own, request.HasFirstTries) = (own, areTries);
         return true;
     }
@@ -100,12 +101,9 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
         ends = request!.End();
         if (replies.Bytes > 0) replies.Become(0);
         session.Turns.Costs.Learn(sent, ends);
-        if (request.HasFirstTries && Array.FindIndex(ends, static end => !HasEnded(end)) is >= 0 and int ended)
-        {
-            KeepFirst(Math.Max(1, ended));
-            if (ended == 0) return false;
-        }
-
+        int firstEmptyTry = request.HasFirstTries ? Array.FindIndex(ends, static end => !HasEnded(end)) : -1;
+        if (firstEmptyTry >= 0) KeepFirst(Math.Max(1, firstEmptyTry));
+        if (firstEmptyTry == 0) return false;
         int freeBytes = host.FlushAt;
         foreach (ref readonly ShardResult end in ends.AsSpan())
         {

@@ -41,7 +41,8 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private bool isShortcut; // also after the commands have left it
     private bool isDeadlineStarted; // by the search for the first command's script, or by the wait for the turn
     private int droppedBytes; // of a forwarded reply that has found no memory
-    private WaitTerms? blocking; // of the first command, if that may wait for items
+    private BlockingStart? blocking; // of the first command, if all are blocking ones
+    private bool mayWait; // the only command is a blocking one, and no try on the shortcut has ended it
     private long began; // on the host's timer
     private (IShard Own, List<CommandOperation> Open)? round; // the last request of the general route
     private Func<bool>? mayGoOn;
@@ -82,7 +83,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     public ValueTask BeginAsync()
     {
         began = host.Timer.Now;
-        if (!isShortcut) return blocking is null && NeedsRound() ? BeginRoundAsync() : default;
+        if (!isShortcut) return !mayWait && NeedsRound() ? BeginRoundAsync() : default;
         StartDeadline();
         if (!isPlain) return blocking is null ? ArmIfWaiting(calls.RunAsync(permit)) : calls.RunAsync(permit);
         if (plain.HasWrites) session.Written.AddOwn();
@@ -94,14 +95,14 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     {
         if (!isShortcut) return RunRoundsAsync(hasRun: round is not null);
         bool isUsual = isPlain ? plain.HasGoneWell() : calls.TakeResults(session);
-        if (blocking is not null) (end, blocking) = (first + calls.Count, calls.MayWait ? blocking : null);
+        if (blocking is not null) (end, mayWait) = (first + calls.Count, calls.HasEmptyTry);
         if (isUsual) turn.End(hasProgress: true);
         if (isPlain) session.Turns.Costs.ForgetReplies();
         isUsual = isUsual && ((isPlain && plain.HasWrites) || permit.SurelyHolds);
         if (!isUsual || (session.Deadline.IsArmed && !session.Deadline.TryDisarm())) return LeaveShortcutAsync();
         if (isPlain) plain.Reply(session, host.Timer.Now - began);
         else calls.Reply(session, host.Timer.Now - began);
-        session.EndRun();
+        Finish();
         return default;
     }
 
@@ -126,7 +127,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         queued.Clear();
         plain.Clear();
         ReleaseCopies();
-        (session, permit, turn, round, blocking, droppedBytes) = (null!, null!, default, null, null, 0);
+        (session, permit, turn, round, blocking, mayWait, droppedBytes) = (null!, null!, default, null, null, false, 0);
         int kept = pool.KeptCommands;
         if (keptOperations.Count > kept) keptOperations.RemoveRange(kept, keptOperations.Count - kept);
         if (commands.Capacity > kept) (operations.Capacity, commands.Capacity, keptOperations.Capacity) = (0, 0, kept);
@@ -156,7 +157,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
         {
             ref readonly RespArgs args = ref session.ArgsAt(at);
             RedisCommand? command = session.RowAt(at);
-            if (blocking is not null && !(turn.IsHeld && BlockedClient.MayTakeShortcut(session, command, args))) return;
+            if (blocking is not null && !(turn.IsHeld && BlockedClient.IsBlockingPop(command, args))) return;
             RespError? error = session.ErrorOfForm(command, args);
             if (error is null && (!command!.IsOnKeys || session.Queue is not null))
             {
@@ -238,7 +239,8 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     /// <summary>Gives the calls their operations. A blocking command runs alone here, and takes a turn for each try.</summary>
     private void PlanGeneralRoute()
     {
-        if (blocking is not null)
+        mayWait = blocking is not null;
+        if (mayWait)
         {
             calls.KeepFirst(1);
             turn.Dispose();
@@ -284,11 +286,11 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private async ValueTask LeaveShortcutAsync()
     {
         (IShard own, ReadLevel? again) = isPlain ? HandOverPlain() : HandOverCalls();
-        if (blocking is null && !operations[0].IsDone) await ExecuteAsync(own, operations, again).ConfigureAwait(false);
+        if (!mayWait && !operations[0].IsDone) await ExecuteAsync(own, operations, again).ConfigureAwait(false);
         turn.End(operations[0].Result.ShowsProgress);
-        if (blocking is null) HoldReplies(operations);
-        else await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false); // as the runner does after a try
-        await RunRoundsAsync(hasRun: blocking is null).ConfigureAwait(false);
+        if (mayWait) await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false); // as the runner does after a try
+        else HoldReplies(operations);
+        await RunRoundsAsync(hasRun: !mayWait).ConfigureAwait(false);
     }
 
     /// <summary>Gives the results to operations. Returns the shard, and a level if its replica must be asked again.</summary>
@@ -332,9 +334,9 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
     private async ValueTask RunRoundsAsync(bool hasRun)
     {
         RespWriter reply = session.Reply;
-        if (blocking is { } terms) // its wait has no deadline, and does not count as slow
+        if (mayWait) // its wait has no deadline, and does not count as slow
         {
-            await BlockedClient.RunAsync(session, operations[0], terms).ConfigureAwait(false);
+            await BlockedClient.RunAsync(session, operations[0], blocking!.Value).ConfigureAwait(false);
             HoldReplies(operations);
             began = host.Timer.Now;
         }
@@ -351,7 +353,7 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             turn.Dispose(); // if nothing has run. No client may hold a turn while the node waits for it
 
             // A right may also end while this thread stands still, and so sees no wait (P13). A blocking command checks its own.
-            if (blocking is null) await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
+            if (!mayWait) await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
             if (session.Deadline.IsArmed)
             {
                 if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
@@ -371,9 +373,14 @@ internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
             reply.EndMany();
         }
 
+        if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
+        Finish();
+    }
+
+    private void Finish()
+    {
         // The client got an item that was taken for it. Its later commands have waited, and it may have written newer values.
         if (blocking is not null && session.Connection.RequestAborted.IsCancellationRequested) session.IsEnding = true;
-        if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
         session.EndRun();
     }
 

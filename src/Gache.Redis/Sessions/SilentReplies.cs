@@ -52,7 +52,7 @@ internal static class SilentReplies
         await session.BeginNextAsync().ConfigureAwait(false);
         await session.EndNextAsync().ConfigureAwait(false);
         session.Reply.IsMuted = false;
-        if (skips && session.Next == next) session.ReplyMode = ReplyMode.Skip; // the session has only looked for a script
+        if (skips && session.Next == next) session.ReplyMode = ReplyMode.Skip; // the session has only flushed, or looked for a script
         session.Arrived.AddRange(later);
     }
 }

@@ -8,7 +8,7 @@ namespace Gache.Store.Effects;
 
 /// <summary>New items that a rehearsal inserts only if it reads items again. Otherwise it saves both the insert and its undo.</summary>
 /// <remarks>
-/// Any search in a tree of items inserts them first (<see cref="BlockForest.BeforeItems"/>), unless it returns no bytes of an item.
+/// A search in a tree of items inserts them first (<see cref="BlockForest.BeforeItems"/>) if it needs one of them, or returns bytes.
 /// So nobody holds the bytes of an item while some are deferred, and no reader has to merge two sources.
 /// The table's counts and its loads from disk do not see deferred items. Commands take their counts from the heads.
 /// </remarks>
@@ -41,9 +41,9 @@ internal sealed unsafe class DeferredItems(SlotTable table, UndoLog undo, Pager 
     /// <remarks>Unless the caller <paramref name="keepsBytes"/>, the record is valid only until the next search.</remarks>
     public bool TryFind(int tree, ReadOnlySpan<byte> key, bool keepsBytes, out BlockRecord record)
     {
-        bool isFound = IsEmpty || hashes.Contains(HashOf(tree, key))
-            ? table.Blocks.TryFind(tree, key, out record)
-            : table.Blocks.TryFindWithoutDeferred(tree, key, out record) && (!keepsBytes || table.Blocks.TryFind(tree, key, out record));
+        if (!IsEmpty && hashes.Contains(HashOf(tree, key))) Insert();
+        bool isFound = table.Blocks.TryFindWithoutDeferred(tree, key, out record);
+        if (isFound && keepsBytes && !IsEmpty) table.Blocks.TryFind(tree, key, out record); // the inserts may move the record
         lastSearch = (tree, table.Version, isFound);
         lastKey.Clear();
         lastKey.WriteBytes(key);

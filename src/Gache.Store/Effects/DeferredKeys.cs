@@ -12,7 +12,7 @@ namespace Gache.Store.Effects;
 /// </remarks>
 internal sealed unsafe class DeferredKeys(SlotTable table, UndoLog undo, CatchUpTime catchUp)
 {
-    /// <summary>Any later command may have to store all records at once. These take a few milliseconds.</summary>
+    /// <summary>As much as a place can address. Any later command may have to store all at once, in a few milliseconds.</summary>
     private const int MaxBytes = ushort.MaxValue * sizeof(long);
 
     /// <summary>A place takes one record in a rehearsal. So a busy key is deferred only once.</summary>

@@ -19,13 +19,12 @@ public sealed class FirstTryTests
 
     private readonly TaskCompletionSource disk = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    [Theory]
-    [InlineData(Way.Leader)]
-    [InlineData(Way.Follower)]
-    public async Task Random_pipelines_get_the_replies_of_single_commands(Way way)
+    [Fact]
+    public async Task Random_pipelines_get_the_replies_of_single_commands_on_the_general_route()
     {
-        await using RedisNode single = await RedisNode.StartRealAsync(Way.Follower), node = await RedisNode.StartRealAsync(way);
+        await using RedisNode single = await RedisNode.StartRealAsync(Way.Leader), node = await RedisNode.StartRealAsync(Way.Leader);
         using RespClient expected = await single.ConnectAsync(), client = await node.ConnectAsync();
+        Assert.Equal("OK", await expected.AskLineAsync("WATCH other")); // keeps its commands off the shortcut
         var random = new Random(7);
         for (int round = 0; round < Repeats.Of(40); round++)
         {
@@ -85,7 +84,7 @@ public sealed class FirstTryTests
 
         Assert.Equal("PONG", await worker.ReadAsync());
         await UntilAsync(() => node.Shard.Waiting > 0);
-        Assert.StartsWith("-UNKNOWN", await other.AskLineAsync("INCR n"), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR outcome unknown", await other.AskLineAsync("INCR n"), StringComparison.Ordinal);
         disk.SetResult();
         Assert.Equal("[\"l\" \"a\"]", await worker.ReadAsync());
     }
@@ -101,8 +100,32 @@ public sealed class FirstTryTests
 
         string[] replies = await client.AskLinesAsync("BLPOP l 0", "BLPOP l 0", "BLPOP l 0");
 
-        Assert.All(replies[..2], static reply => Assert.StartsWith("-UNKNOWN", reply, StringComparison.Ordinal));
+        Assert.All(replies[..2], static reply => Assert.StartsWith("-ERR outcome unknown", reply, StringComparison.Ordinal));
         Assert.Equal("[\"l\" \"a\"]", replies[2]); // this shard has dropped the entry
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Later_commands_do_not_run_if_the_client_has_left_during_a_try(bool isUnknown)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using var piped = new PipedServer(node);
+        using RespClient observer = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal(":1", await observer.AskLineAsync("RPUSH l a"));
+        node.Shard.WriteGate = disk.Task;
+        node.Shard.RefusalOf = key => isUnknown && key == "l" ? new Refusal(RefusalCode.LeadershipLost, "the leader has changed") : null;
+        await using (PipedClient worker = piped.ConnectClosable())
+        {
+            await worker.SendAsync((byte[])[.. RespClient.Encode("BLPOP", "l", "0"), .. RespClient.Encode("SET", "k", "old")]);
+            await UntilAsync(() => node.Shard.Waiting > 0);
+
+            await worker.EndSendingAsync();
+            disk.SetResult();
+            await worker.Served;
+        }
+
+        Assert.Equal("nil", await observer.AskLineAsync("GET k"));
     }
 
     [Fact]
@@ -119,8 +142,8 @@ public sealed class FirstTryTests
             await worker.SendAsync(RespClient.Encode("BLPOP", "l", "0"));
             await UntilAsync(() => node.Shard.Waiting > 0);
 
-            worker.Connection.Abort();
-            await UntilAsync(() => session.TriesEnd.IsCancellationRequested);
+            await worker.EndSendingAsync();
+            await UntilAsync(() => session.TooLateToTry.IsCancellationRequested);
             disk.SetResult();
         }
 

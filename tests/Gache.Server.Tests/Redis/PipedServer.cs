@@ -75,7 +75,13 @@ internal sealed class PipedClient : IAsyncDisposable
     /// <summary>True if the server has disconnected the client.</summary>
     public bool IsCutOff => connection.IsAborted;
 
+    /// <summary>Completes when the server has ended the connection.</summary>
+    public Task Served => serving;
+
     public async Task SendAsync(ReadOnlyMemory<byte> bytes) => await toNode.Writer.WriteAsync(bytes, TestContext.Current.CancellationToken);
+
+    /// <summary>Closes the sending side of a closable client.</summary>
+    public Task EndSendingAsync() => closed.CancelAsync();
 
     /// <summary>Sends a command, and does <see cref="ReadAsync"/>.</summary>
     public async Task<string> AskAsync(params string[] words)

@@ -97,7 +97,9 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
     {
         if (redis.HasOnlyRaces || random.Chance(RacesWithWait)) Race(queue, jobs: 1);
         if (IsBusy(queue) && random.Chance(0.5 / Burst)) Race(queue, Burst); // fewer jobs than workers take, so that they go on waiting
-        if (IsBusy(queue) && random.Chance(IsPipeline)) await TakeSeveralAsync(connection, queue).ConfigureAwait(false);
+        if (!redis.HasOnlyRaces && queue.Kind != QueueKind.Log && random.Chance(IsPipeline))
+            await TakeSeveralAsync(connection, queue).ConfigureAwait(false);
+
         if (!redis.HasOnlyRaces && random.Chance(IsInterrupted))
         {
             TimeSpan most = random.Chance(RacesWithWait) ? MostUntilWait : MostRest;

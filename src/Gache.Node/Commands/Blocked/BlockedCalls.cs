@@ -56,8 +56,8 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
     /// <summary>How long a first try may wait for its place.</summary>
     public TimeSpan LeaderTimeout => router.LeaderTimeout;
 
-    /// <summary>Returns the terms of a command that arrives now. No two commands of this node have the same arrival.</summary>
-    public WaitTerms Arrive(long timeoutMilliseconds)
+    /// <summary>Notes that a command arrives now. No two commands of this node have the same arrival.</summary>
+    public BlockingStart Arrive(long timeoutMilliseconds)
     {
         long now = router.Time.GetUtcNow().UtcTicks, last;
         do last = Volatile.Read(ref lastArrival);

@@ -25,19 +25,19 @@ internal enum BlockedState
     Done,
 }
 
-/// <summary>The terms of a blocking command, which are fixed before its first try.</summary>
+/// <summary>The timeout of a blocking command, and its place in line. Both count from before its first try.</summary>
 /// <param name="TimeoutMilliseconds">How long it may wait; 0 for ever.</param>
 /// <param name="Began">The timestamp from which the timeout counts.</param>
 /// <param name="Arrival">See <see cref="CallOptions.Arrival"/>.</param>
-internal readonly record struct WaitTerms(long TimeoutMilliseconds, long Began, long Arrival);
+internal readonly record struct BlockingStart(long TimeoutMilliseconds, long Began, long Arrival);
 
 /// <summary>A blocking command at its client's node. It tries, waits at the leader, and tries again. See ../DESIGN.md.</summary>
 /// <remarks>The timeout ends only a wait, never a try. A try that commits after the client got a null would lose its item.</remarks>
 /// <param name="calls">Takes tries and waits to the leader.</param>
 /// <param name="own">This node's shard.</param>
 /// <param name="operation">A single command whose row has <see cref="CommandRow.Blocking"/>. It may have had its first try.</param>
-/// <param name="terms">The command's timeout and its place in line.</param>
-internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOperation operation, WaitTerms terms)
+/// <param name="start">The command's timeout and its place in line.</param>
+internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOperation operation, BlockingStart start)
 {
     private readonly int slot = operation.Slot;
     private readonly bool isRead = operation.IsRead;
@@ -72,18 +72,19 @@ internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOper
     /// <summary>Tries the command until it finds something, fails, or its time is over.</summary>
     public async Task RunAsync()
     {
-        using var last = new LastTry(calls.Time, Gone);
-        if (Gone.IsCancellationRequested && !operation.IsDone) State = BlockedState.Done;
+        using var late = new LateTries(calls.Time, Gone);
+        bool hasTried = operation.IsDone; // on the shortcut
+        if (Gone.IsCancellationRequested && !hasTried) State = BlockedState.Done;
         while (State != BlockedState.Done)
         {
             State = State is BlockedState.FirstTry or BlockedState.NextTry
-                ? await TryAsync(last.Late).ConfigureAwait(false)
+                ? await TryAsync(late.Token).ConfigureAwait(false)
                 : await WaitAsync().ConfigureAwait(false);
             Entered?.Invoke(State);
         }
 
         // An earlier report could arrive late, and end a later wake-up of this command.
-        if (lastWait == ItemWaitEnd.WokenInAnyOrder && isRead) calls.Reports.Add(own, slot, terms.Arrival);
+        if (lastWait == ItemWaitEnd.WokenInAnyOrder && isRead) calls.Reports.Add(own, slot, start.Arrival);
     }
 
     private bool Stays() => !Gone.IsCancellationRequested;
@@ -92,15 +93,15 @@ internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOper
 
     private TimeSpan LeftUpTo(TimeSpan most)
     {
-        if (terms.TimeoutMilliseconds == 0) return most;
-        double left = Math.Ceiling(terms.TimeoutMilliseconds - calls.Time.GetElapsedTime(terms.Began).TotalMilliseconds);
+        if (start.TimeoutMilliseconds == 0) return most;
+        double left = Math.Ceiling(start.TimeoutMilliseconds - calls.Time.GetElapsedTime(start.Began).TotalMilliseconds);
         return TimeSpan.FromMilliseconds(Math.Clamp(left, 0, most.TotalMilliseconds));
     }
 
     private async ValueTask<BlockedState> TryAsync(CancellationToken late)
     {
         if (pinning is { } args) await PinAsync(args).ConfigureAwait(false);
-        if (pinning is null && !operation.IsDone) await SendAsync(late).ConfigureAwait(false);
+        if (pinning is null && !operation.IsDone) await SendAsync(late).ConfigureAwait(false); // unless the shortcut has tried
         if (!operation.IsDone || operation.IsRefusedForNow) return BlockedState.Waiting;
         if (operation.Error is { } error)
         {
@@ -134,7 +135,7 @@ internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOper
         bool isInLine = State == BlockedState.InLine;
         var nextTry = new CommandCall([command], operation.Call is { Watched: [_, ..] watched } ? [.. watched] : null)
         {
-            Options = operation.Options with { Arrival = terms.Arrival },
+            Options = operation.Options with { Arrival = start.Arrival },
         };
         TimeSpan most = LeftUpTo(isInLine ? BlockedCalls.Pause : PollInterval());
         CancellationToken[] ends = [Gone, Unblocking, operation.Permit.Ended];

@@ -1,23 +1,23 @@
 namespace Gache.Node.Commands.Blocked;
 
-/// <summary>Ends a try a second after its client has stopped sending. Until then the client may still read the item.</summary>
+/// <summary>Ends tries a second after their client has stopped sending. Until then the client may still read the item.</summary>
 /// <remarks>A try in a shared request cannot be cancelled. It ends with that request.</remarks>
-internal sealed class LastTry : IDisposable
+internal sealed class LateTries : IDisposable
 {
-    private static readonly TimeSpan Time = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource late;
     private readonly CancellationTokenRegistration leaving;
 
     /// <summary>Begins to watch a client, whose token is cancelled when it has stopped sending.</summary>
-    public LastTry(TimeProvider time, CancellationToken gone)
+    public LateTries(TimeProvider time, CancellationToken gone)
     {
         late = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
-        leaving = gone.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelAfter(Time), late);
+        leaving = gone.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelAfter(Grace), late);
     }
 
-    /// <summary>Cancelled when the time of the last try is over.</summary>
-    public CancellationToken Late => late.Token;
+    /// <summary>Cancelled when that second is over.</summary>
+    public CancellationToken Token => late.Token;
 
     /// <inheritdoc/>
     public void Dispose()
