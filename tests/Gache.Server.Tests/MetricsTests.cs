@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
@@ -6,10 +7,13 @@ using Gache.Cluster.Calls;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
+using Gache.Redis;
 using Gache.Replication;
 using Gache.Server.Metrics;
 using Gache.Server.Tests.Routing;
 using Gache.Server.Tls;
+using Gache.Store;
+using Gache.Store.Scans;
 using Xunit;
 
 namespace Gache.Server.Tests;
@@ -21,6 +25,8 @@ public sealed class AloneInTheProcess;
 [Collection(nameof(AloneInTheProcess))]
 public sealed partial class MetricsTests
 {
+    private const string Overflow = "otel_metric_overflow"; // the label of the series that were added up
+
     [Fact]
     public async Task Metrics_show_the_replica_the_store_the_process_and_the_answers()
     {
@@ -77,6 +83,51 @@ public sealed partial class MetricsTests
 
         Assert.Equal(served, documented.Where(name => !name.StartsWith("gache_app_", StringComparison.Ordinal))); // see LimitTests
         Assert.True(served.Length > 30, string.Join('\n', served));
+        Assert.All(LabelledInstruments(), static name => Assert.True(MetricsPage.MaxSeriesOf(name) > 1 || name == "gache.build_info"));
+        Assert.DoesNotContain(Overflow, text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Each_command_and_each_database_has_its_own_series()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Shard.Status = node.Shard.Status with { Databases = [.. Enumerable.Range(0, Databases.Count).Select(DatabaseWithOneKey)] };
+        using RespClient redis = await RespClient.OpenAsync(node.EndPoint);
+        RedisCommand[] withArguments = [.. RedisCommands.All.Where(static row => !row.Takes(1))];
+        string[] ofOneKey = [.. withArguments.Where(static row => row.IsOnKeys && row.Takes(2)).Select(static row => $"{row.Name} k")];
+        await redis.AskLinesAsync([.. withArguments.Select(static row => row.Name), .. ofOneKey]);
+
+        string text = (await node.AskAsync("GET", "/metrics")).Text;
+
+        Assert.DoesNotContain(Overflow, text, StringComparison.Ordinal);
+        Assert.InRange(SeriesOf("gache_redis_commands_total"), 257, int.MaxValue); // more than any other metric may have
+        Assert.Equal(Databases.Count, SeriesOf("gache_store_database_keys"));
+
+        static DatabaseSize DatabaseWithOneKey(int database) => new(database, 1, 0);
+
+        int SeriesOf(string name) => text.Split('\n').Count(line => line.StartsWith($"{name}{{", StringComparison.Ordinal));
+    }
+
+    private static HashSet<string> LabelledInstruments()
+    {
+        HashSet<string> names = [];
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = static (instrument, own) =>
+        {
+            if (instrument.IsObservable && instrument.Name.StartsWith("gache.", StringComparison.Ordinal))
+                own.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>((instrument, _, labels, _) => Note(instrument, labels.Length));
+        listener.SetMeasurementEventCallback<double>((instrument, _, labels, _) => Note(instrument, labels.Length));
+        listener.Start();
+        listener.RecordObservableInstruments();
+        Assert.Contains("gache.http.answers", names);
+        return names;
+
+        void Note(Instrument instrument, int labels)
+        {
+            if (labels > 0) names.Add(instrument.Name);
+        }
     }
 
     [Theory]

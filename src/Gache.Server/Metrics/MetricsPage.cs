@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text;
+using Gache.Redis;
 using Gache.Server.Http;
 using Gache.Store;
 using OpenTelemetry.Metrics;
@@ -11,9 +12,6 @@ namespace Gache.Server.Metrics;
 internal sealed class MetricsPage(IApplicationBuilder app)
 {
     private const string OlderFormat = "text/plain; charset=utf-8; version=0.0.4";
-
-    // The most series of one name, such as the methods and statuses of answers. The library reserves memory for all of them: by default 2,000 for each name, 6 MB in all.
-    private static readonly MetricStreamConfiguration Series = new() { CardinalityLimit = 256 };
 
     private readonly RequestDelegate exporter = app.New().UseOpenTelemetryPrometheusScrapingEndpoint(_ => true).Build();
 
@@ -27,7 +25,9 @@ internal sealed class MetricsPage(IApplicationBuilder app)
     public static void AddTo(IServiceCollection services, string version, Meter meter) => services.AddOpenTelemetry()
         .ConfigureResource(resource => resource.Clear().AddService("gache", serviceVersion: version, autoGenerateServiceInstanceId: false))
         .WithMetrics(metrics => metrics.AddMeter(meter.Name)
-            .AddView(instrument => instrument.Meter == meter ? Series : MetricStreamConfiguration.Drop)
+            .AddView(instrument => instrument.Meter == meter
+                ? new MetricStreamConfiguration { CardinalityLimit = MaxSeriesOf(instrument.Name) }
+                : MetricStreamConfiguration.Drop)
             // With the exporter's cache, a page would show old counters beside new histograms.
             .AddPrometheusExporter(static exporter => exporter.ScrapeResponseCacheDurationMilliseconds = 0));
 
@@ -35,6 +35,17 @@ internal sealed class MetricsPage(IApplicationBuilder app)
     public Task AnswerAsync(HttpContext context, Scope scope) => Page.RefuseUnlessRead(context) ?? (scope.IsApplication
         ? Page.SendAsync(context, OlderFormat, Encoding.UTF8.GetBytes(Applications?.Write(scope, isOpenMetrics: false) ?? ""))
         : SendAsync(context));
+
+    /// <summary>Returns the most series of a metric. Name each one with labels here, or the library adds its series up.</summary>
+    /// <remarks>The library reserves memory for all series, and each full collection has to scan that.</remarks>
+    internal static int MaxSeriesOf(string name) => name switch
+    {
+        "gache.redis.commands" => 3 * (RedisCommands.All.Count + 1), // each result of each command, and of unknown ones
+        "gache.redis.command_time" => RedisCommands.All.Count,
+        "gache.redis.refusals" or "gache.http.answers" or "gache.server.alarm" or "gache.raft.member_lag" or "gache.gossip.nodes"
+            or "gache.store.database_keys" or "gache.access.refused" or "gache.tls.handshakes" or "gache.clear_text" => 256,
+        _ => 1,
+    };
 
     private async Task SendAsync(HttpContext context)
     {

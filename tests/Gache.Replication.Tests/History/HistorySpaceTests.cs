@@ -17,7 +17,7 @@ public sealed class HistorySpaceTests
         Assert.Equal(0, space.InMemory);
 
         Assert.True(first.SetEquals(Enumerable.Range(0, 20).Select(_ => space.Take(HistorySpace.ChunkBytes))));
-        Assert.False(first.Contains(space.Take(HistorySpace.ChunkBytes)));
+        Assert.True(first.Add(space.Take(HistorySpace.ChunkBytes)));
     }
 
     [Fact]
