@@ -95,7 +95,7 @@ internal sealed class CallRun(RedisHost host, int keptCommands) : IDisposable
     public ValueTask RunAsync(Permit permit) => request!.RunAsync(Own, permit);
 
     /// <summary>Takes the results. Returns true if each call has a reply that is no error, and all fit into one flush.</summary>
-    /// <remarks>Of tries, only those stay that have ended their commands, or else the first one.</remarks>
+    /// <remarks>It drops the first try that has taken nothing, and all later ones. The first call always stays.</remarks>
     public bool TakeResults(RedisSession session)
     {
         ends = request!.End();

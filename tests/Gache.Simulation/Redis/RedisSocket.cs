@@ -84,7 +84,7 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess nod
     public void Close() => node.Process.After(TimeSpan.Zero, session.Abort);
 
     /// <summary>Sends a command that may wait long for items.</summary>
-    public async Task<RedisReply> BlockAsync(string command) => (await AskAsync([command], 1, mayWait: true).ConfigureAwait(false))[0];
+    public async Task<RedisReply> BlockAsync(string command) => (await BlockAsync(command, times: 1).ConfigureAwait(false))[0];
 
     /// <summary>Sends such a command several times, as one pipeline.</summary>
     public Task<RedisReply[]> BlockAsync(string command, int times) =>
